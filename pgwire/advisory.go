@@ -20,15 +20,15 @@ const (
 	maxPause   = time.Second // between attempts
 )
 
-// leases is the store's API for named leases, which also guards certificate orders.
-type leases interface {
+// leaseStore is the store's API for named leases, which also guards certificate orders.
+type leaseStore interface {
 	LockCertificates(ctx context.Context, name, holder string, life time.Duration) (
 		storage.CertificateLock, error)
 	ExtendCertificateLock(ctx context.Context, l storage.CertificateLock, life time.Duration) error
 	UnlockCertificates(ctx context.Context, l storage.CertificateLock) error
 }
 
-var _ leases = (*storage.Store)(nil)
+var _ leaseStore = (*storage.Store)(nil)
 
 // advisoryLock is a lock that a session holds. [sqlfunc.Context.Locks] counts its session-level holds.
 type advisoryLock struct {
@@ -72,7 +72,7 @@ const maxWait = 10 * time.Minute
 
 func (e *executor) lock(key string, transaction bool) (err error) {
 	timeLimit := maxWait
-	if limit := e.n.timeLimit(false); limit > 0 {
+	if limit := e.session.lockTimeout(false); limit > 0 {
 		timeLimit = min(limit, maxWait)
 	}
 
@@ -108,8 +108,8 @@ func (e *executor) lock(key string, transaction bool) (err error) {
 
 func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 	if e.locks[key] == nil {
-		store, ok := e.n.server.cfg.Databases.(leases)
-		if !ok || e.n.database == storage.MailDatabase { // all accounts share the mail database
+		store, ok := e.session.server.cfg.Databases.(leaseStore)
+		if !ok || e.session.database == storage.MailDatabase { // all accounts share the mail database
 			return false, pgsql.Unsupported("an advisory lock in this database", "use another")
 		} else if len(e.locks) >= maxLocks {
 			return false, tooMany("advisory locks")
@@ -120,7 +120,7 @@ func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 		}
 
 		asked := time.Now()
-		lease, err := store.LockCertificates(context.WithoutCancel(e.ctx), sqlfunc.LeasePrefix(e.n.database)+key,
+		lease, err := store.LockCertificates(context.WithoutCancel(e.ctx), sqlfunc.LeasePrefix(e.session.database)+key,
 			e.tx.context.Session, leaseLife)
 		if storage.KindOf(err) == storage.KindExists {
 			return false, nil
@@ -128,7 +128,7 @@ func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 			return false, err
 		}
 
-		release := e.n.keep(store, lease, asked)
+		release := e.session.renewLease(store, lease, asked)
 		if busy, err := e.heldByOthers(e.ctx, key, false); busy || err != nil {
 			release()
 			return false, err
@@ -163,14 +163,14 @@ func (e *executor) adoptLocks(counts map[string]int) error {
 	return nil
 }
 
-// keep renews a lease until it is released.
-func (n *session) keep(
-	store leases, lease storage.CertificateLock, asked time.Time,
+// renewLease renews a lease until it is released.
+func (s *session) renewLease(
+	store leaseStore, lease storage.CertificateLock, asked time.Time,
 ) (release func()) {
 	const safe = leaseLife - leaseRenew
 	lost := time.AfterFunc(safe-time.Since(asked), func() {
-		n.askToEnd("terminating connection because its advisory lock could not be renewed")
-		n.interrupt()
+		s.askToEnd("terminating connection because its advisory lock could not be renewed")
+		s.interrupt()
 	})
 
 	ctx, stop := context.WithCancel(context.Background())
@@ -194,7 +194,7 @@ func (n *session) keep(
 	return func() {
 		stop()
 		if err := store.UnlockCertificates(context.Background(), lease); err != nil {
-			n.log.Debug("cannot release an advisory lock; it will expire", "error", err)
+			s.log.Debug("cannot release an advisory lock; it will expire", "error", err)
 		}
 	}
 }

@@ -11,22 +11,22 @@ import (
 	"trivet/storage"
 )
 
-// lessor gives one answer to all renewals.
-type lessor struct {
-	leases
+// fakeLeaseStore gives one answer to all renewals.
+type fakeLeaseStore struct {
+	leaseStore
 	answer   error
 	renewals atomic.Int64
 	released bool
 }
 
-func (l *lessor) ExtendCertificateLock(
+func (l *fakeLeaseStore) ExtendCertificateLock(
 	context.Context, storage.CertificateLock, time.Duration,
 ) error {
 	l.renewals.Add(1)
 	return l.answer
 }
 
-func (l *lessor) UnlockCertificates(context.Context, storage.CertificateLock) error {
+func (l *fakeLeaseStore) UnlockCertificates(context.Context, storage.CertificateLock) error {
 	l.released = true
 	return nil
 }
@@ -46,16 +46,16 @@ func TestLease(t *testing.T) {
 		{lost, leaseRenew + time.Second, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			n := &session{}
-			store := &lessor{answer: test.answer}
-			statement, _ := n.working()
-			release := n.keep(store, storage.CertificateLock{}, time.Now())
+			s := &session{}
+			store := &fakeLeaseStore{answer: test.answer}
+			statement, _ := s.markBusy()
+			release := s.renewLease(store, storage.CertificateLock{}, time.Now())
 			time.Sleep(test.after)
 			synctest.Wait()
 			release()
 			time.Sleep(2 * leaseLife)
 
-			_, why := n.working()
+			_, why := s.markBusy()
 			if (why != "") != test.ends || (statement.Err() != nil) != test.ends {
 				t.Errorf("%v: %q, %v", test, why, statement.Err())
 			}

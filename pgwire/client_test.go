@@ -281,12 +281,12 @@ func TestCopyCSV(t *testing.T) {
 	}
 }
 
-// TestRowsThatWait: a result that a client reads in pieces is not kept in memory, and what is held goes when it is closed.
-func TestRowsThatWait(t *testing.T) {
-	s := New(Config{SpoolDir: t.TempDir()})
-	n := &session{server: s}
+// TestUnfetchedRowsAreSpooled: a result that a client reads in pieces is not kept in memory, and what is held goes when it is closed.
+func TestUnfetchedRowsAreSpooled(t *testing.T) {
+	srv := New(Config{SpoolDir: t.TempDir()})
+	s := &session{server: srv}
 
-	h := n.newHeld()
+	h := s.newHeldRows()
 	text := strings.Repeat("x", 1000)
 	for i := range 1000 {
 		if err := h.put([]any{int64(i), text, nil, 1.5, []byte{0}}); err != nil {
@@ -294,8 +294,8 @@ func TestRowsThatWait(t *testing.T) {
 		}
 	}
 
-	if cap(h.memory) > 4*heldMemory || h.all.Load() < 1_000_000 {
-		t.Errorf("%d octets in memory, %d held", cap(h.memory), h.all.Load())
+	if cap(h.memory) > 4*heldMemory || h.accountBytes.Load() < 1_000_000 {
+		t.Errorf("%d octets in memory, %d held", cap(h.memory), h.accountBytes.Load())
 	}
 
 	row := make([]any, 5)
@@ -307,12 +307,12 @@ func TestRowsThatWait(t *testing.T) {
 
 	h.Close()
 	h.Close()
-	if h.all.Load() != 0 {
-		t.Errorf("%d octets are still held, want 0", h.all.Load())
+	if h.accountBytes.Load() != 0 {
+		t.Errorf("%d octets are still held, want 0", h.accountBytes.Load())
 	}
 
-	h.all.Store(MaxHeld)
-	if err := n.newHeld().put([]any{int64(1)}); err == nil {
+	h.accountBytes.Store(MaxHeld)
+	if err := s.newHeldRows().put([]any{int64(1)}); err == nil {
 		t.Error("too much was kept")
 	}
 }

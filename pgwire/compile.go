@@ -16,10 +16,10 @@ func (l *local) Compiler(ctx context.Context) (plpgsql.Compiler, error) {
 		if s.Plan.System || s.Plan.Call != nil { // these do not run on the database
 			return nil
 		}
-		_, err := l.n.sql.Describe(ctx, s.Plan.SQL)
+		_, err := l.session.sql.Describe(ctx, s.Plan.SQL)
 		return err
 	}
 
-	env, err := (&procedure{e: l.n.in(ctx)}).Env()
+	env, err := (&procedure{e: l.session.executorFor(ctx)}).Env()
 	return plpgsql.Compiler{Env: env, Prepare: prepare}, err
 }

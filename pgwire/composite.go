@@ -38,7 +38,7 @@ func (e *executor) declaredType(oid uint32) (t types.Type, err error) {
 
 	const firstUserOID = 16384
 	if oid >= firstUserOID {
-		e.outdated()
+		e.refreshSchema()
 		for _, t := range composite.All(pgsql.Must(e.Schema())) {
 			if clientOID(t) == oid {
 				return t, nil

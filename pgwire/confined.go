@@ -13,11 +13,11 @@ import (
 // server does without storage's session: commands, leases and signals.
 
 // confine limits a new session to queries of its own database.
-func (n *session) confine() {
-	n.confined = true
-	n.identity.Admin = false
+func (s *session) confine() {
+	s.confined = true
+	s.identity.Admin = false
 
-	c := n.executor.catalog
+	c := s.executor.catalog
 	for name, f := range c.Functions {
 		if routine.BuiltinsWithEffects.Has(name) {
 			f.Body = func(builtin.Args) any {
@@ -37,15 +37,15 @@ var queryVerbs = syntax.NewKeywords("SELECT WITH VALUES TABLE (")
 
 // checkConfined refuses a confined session all statements but queries. It also refuses set_config,
 // for which storage requires no privilege; [session.applySettings] finds the calls inside functions.
-func (n *session) checkConfined(s *statement) error {
+func (s *session) checkConfined(stmt *statement) error {
 	into := func(t syntax.Token) bool { return t.Is("INTO") }
 	setsConfig := func(t syntax.Token) bool { return t.Is("SET_CONFIG") }
 
 	switch {
-	case !n.confined:
-	case !queryVerbs.Has(s.Verb), slices.ContainsFunc(s.Tokens(), into):
+	case !s.confined:
+	case !queryVerbs.Has(stmt.Verb), slices.ContainsFunc(stmt.Tokens(), into):
 		return pgsql.Errorf("25006", "a read-only session runs only queries")
-	case slices.ContainsFunc(s.Tokens(), setsConfig):
+	case slices.ContainsFunc(stmt.Tokens(), setsConfig):
 		return effectError("set_config")
 	}
 	return nil

@@ -15,16 +15,16 @@ import (
 
 // setConstraints runs SET CONSTRAINTS. IMMEDIATE checks all deferred foreign keys now; their later
 // violations are still reported by COMMIT.
-func (n *session) setConstraints(ctx context.Context, tokens []syntax.Token) (err error) {
+func (s *session) setConstraints(ctx context.Context, tokens []syntax.Token) (err error) {
 	defer pgsql.Recover(&err)
 
-	e := n.in(ctx)
+	e := s.executorFor(ctx)
 	mode := tokens[len(tokens)-1]
 	switch {
 	case len(tokens) < 3 || !mode.Is("IMMEDIATE") && !mode.Is("DEFERRED"):
 		return pgsql.Errorf("42601", "write SET CONSTRAINTS ALL DEFERRED, or IMMEDIATE")
-	case n.sql.Status() == 'I':
-		n.notice("25P01", "SET CONSTRAINTS can only be used in transaction blocks")
+	case s.sql.Status() == 'I':
+		s.notice("25P01", "SET CONSTRAINTS can only be used in transaction blocks")
 		return nil
 	}
 
@@ -39,7 +39,7 @@ func (n *session) setConstraints(ctx context.Context, tokens []syntax.Token) (er
 		e.checkForeignKeys()
 	}
 
-	return n.configure(deferrable.Setting, deferrable.Choose(n.settings[deferrable.Setting], names, mode.Is("DEFERRED")), true)
+	return s.configure(deferrable.Setting, deferrable.Choose(s.settings[deferrable.Setting], names, mode.Is("DEFERRED")), true)
 }
 
 // constraintNames returns the names that precede the mode, without their schemas, or nil for ALL.
@@ -83,9 +83,9 @@ func (e *executor) checkForeignKeys() {
 // refuseDeferring aborts if one of the named foreign keys, or without names any, is deferrable but
 // not deferred. The time at which a foreign key is checked cannot change.
 func (e *executor) refuseDeferring(names []string) {
-	s := pgsql.Must(e.Schema())
-	for _, o := range pgsql.Must(s.Objects("type = 'table' AND sql LIKE '%DEFERRABLE%'")) {
-		for _, k := range s.Describe(o).Constraints {
+	current := pgsql.Must(e.Schema())
+	for _, o := range pgsql.Must(current.Objects("type = 'table' AND sql LIKE '%DEFERRABLE%'")) {
+		for _, k := range current.Describe(o).Constraints {
 			if k.Kind == syntax.ForeignKey && k.Deferrable && !k.Deferred && (names == nil || slices.Contains(names, k.Name)) {
 				pgsql.Abort(pgsql.Unsupported("deferring the constraint "+syntax.QuoteName(k.Name),
 					"declare it DEFERRABLE INITIALLY DEFERRED"))

@@ -20,28 +20,28 @@ import (
 	"trivet/storage/database"
 )
 
-// copying is a parsed COPY statement.
-type copying struct {
-	table     string // as written, with its quotes
-	columns   []string
-	query     string // of COPY (query) TO
-	in        bool
-	binary    bool
-	csv       bool
-	header    bool
-	match     bool // the header must name the columns
-	delimiter byte
-	quote     byte // of CSV
-	escape    byte // of a quote in CSV
-	null      string
-	always    []string // columns that are always quoted (FORCE_QUOTE); *: all
+// copyCommand is a parsed COPY statement.
+type copyCommand struct {
+	table      string // as written, with its quotes
+	columns    []string
+	query      string // of COPY (query) TO
+	in         bool
+	binary     bool
+	csv        bool
+	header     bool
+	match      bool // the header must name the columns
+	delimiter  byte
+	quote      byte // of CSV
+	escape     byte // of a quote in CSV
+	null       string
+	forceQuote []string // columns that are always quoted (FORCE_QUOTE); *: all
 }
 
 var errCopySyntax = &storage.SQLError{State: "42601", Message: "this form of COPY is not supported",
 	Hint: "write COPY table [(columns)] FROM STDIN or TO STDOUT, or COPY (query) TO STDOUT, [WITH (FORMAT csv, HEADER, DELIMITER ',', NULL '', QUOTE '\"', ESCAPE '\"', FORCE_QUOTE *)]"}
 
 // parseCopy reads a COPY statement.
-func parseCopy(s syntax.Statement) (*copying, error) {
+func parseCopy(s syntax.Statement) (*copyCommand, error) {
 	sql := s.Text
 	tokens := s.Tokens()
 	at := 0
@@ -71,7 +71,7 @@ func parseCopy(s syntax.Statement) (*copying, error) {
 		return sql[from:]
 	}
 
-	c := &copying{delimiter: '\t', null: `\N`, quote: '"'}
+	c := &copyCommand{delimiter: '\t', null: `\N`, quote: '"'}
 	next() // COPY
 	if c.table = next(); c.table == "(" {
 		c.table, c.query = "", inside()
@@ -103,7 +103,7 @@ func parseCopy(s syntax.Statement) (*copying, error) {
 // copyOptions lists the keywords that begin a COPY option.
 var copyOptions = []string{"FORMAT", "CSV", "HEADER", "DELIMITER", "NULL", "BINARY", "QUOTE", "ESCAPE", "ENCODING", "FREEZE", "FORCE_QUOTE"}
 
-func (c *copying) options(tokens []syntax.Token) error {
+func (c *copyCommand) options(tokens []syntax.Token) error {
 	tokens = slices.DeleteFunc(slices.Clone(tokens), func(t syntax.Token) bool {
 		return t.Text == "(" || t.Text == ")" || t.Text == "," || t.Is("WITH") || t.Is("AS")
 	})
@@ -166,7 +166,7 @@ func (c *copying) options(tokens []syntax.Token) error {
 				(tokens[i+1].Kind == syntax.Quoted || tokens[i+1].Text == "*" ||
 					tokens[i+1].Kind == syntax.Word &&
 						!slices.Contains(copyOptions, strings.ToUpper(tokens[i+1].Text))); i++ {
-				c.always = append(c.always, strings.ToLower(tokens[i+1].Value()))
+				c.forceQuote = append(c.forceQuote, strings.ToLower(tokens[i+1].Value()))
 			}
 		default:
 			return errCopySyntax
@@ -194,24 +194,24 @@ func (c *copying) options(tokens []syntax.Token) error {
 	return nil
 }
 
-func (n *session) copy(ctx context.Context, s *statement) (rows int64, err error) {
-	c, err := parseCopy(s.Statement)
+func (s *session) copy(ctx context.Context, stmt *statement) (rows int64, err error) {
+	c, err := parseCopy(stmt.Statement)
 	if err == nil {
-		err = c.omitGenerated(n.in(ctx))
+		err = c.omitGenerated(s.executorFor(ctx))
 	}
 	if err != nil {
 		return 0, err
 	}
 	if c.in {
-		return n.copyIn(ctx, c)
+		return s.copyIn(ctx, c)
 	}
-	return n.copyOut(ctx, c)
+	return s.copyOut(ctx, c)
 }
 
 // copySink sends rows as CopyData.
 type copySink struct {
-	n       *session
-	c       *copying
+	session *session
+	c       *copyCommand
 	count   int64
 	buffer  bytes.Buffer
 	columns []bind.Column
@@ -220,9 +220,9 @@ type copySink struct {
 
 func (s *copySink) begin(columns []bind.Column) error {
 	s.columns = columns
-	s.n.send(&pgproto3.CopyOutResponse{OverallFormat: s.c.format(), ColumnFormatCodes: s.c.formats(len(columns))})
+	s.session.send(&pgproto3.CopyOutResponse{OverallFormat: s.c.format(), ColumnFormatCodes: s.c.formats(len(columns))})
 	if s.c.binary {
-		s.n.send(&pgproto3.CopyData{Data: binaryHeader})
+		s.session.send(&pgproto3.CopyData{Data: binaryHeader})
 	}
 
 	if !s.c.header || s.c.binary {
@@ -270,8 +270,8 @@ func (s *copySink) write(row []storage.SQLValue) error {
 	}
 
 	s.buffer.WriteByte('\n')
-	s.n.send(&pgproto3.CopyData{Data: s.buffer.Bytes()})
-	return s.n.sized(s.buffer.Len())
+	s.session.send(&pgproto3.CopyData{Data: s.buffer.Bytes()})
+	return s.session.flushIfFull(s.buffer.Len())
 }
 
 func (s *copySink) field(v storage.SQLValue, column int) {
@@ -285,7 +285,7 @@ func (s *copySink) field(v storage.SQLValue, column int) {
 		t = types.Type{}
 	}
 
-	v, t = s.n.styled(v, t)
+	v, t = s.session.styled(v, t)
 	text := t.Format(v)
 	if s.c.csv {
 		s.buffer.WriteString(s.c.quoted(text, s.columns[column].Name))
@@ -312,30 +312,30 @@ func (s *copySink) field(v storage.SQLValue, column int) {
 }
 
 // selection returns the query that selects the rows to copy.
-func (c *copying) selection() string {
+func (c *copyCommand) selection() string {
 	list := cmp.Or(strings.Join(c.columns, ", "), "*")
 	return cmp.Or(c.query, "SELECT "+list+" FROM "+c.table)
 }
 
-func (n *session) copyOut(ctx context.Context, c *copying) (int64, error) {
-	out := &copySink{n: n, c: c}
-	if err := n.in(ctx).runDumped(n.newStatement(c.selection()), out); err != nil {
+func (s *session) copyOut(ctx context.Context, c *copyCommand) (int64, error) {
+	out := &copySink{session: s, c: c}
+	if err := s.executorFor(ctx).runDumped(s.newStatement(c.selection()), out); err != nil {
 		return 0, err
 	}
 
 	if c.binary {
-		n.send(&pgproto3.CopyData{Data: binaryTrailer})
+		s.send(&pgproto3.CopyData{Data: binaryTrailer})
 	}
 
-	n.send(&pgproto3.CopyDone{})
+	s.send(&pgproto3.CopyDone{})
 	return out.count, nil
 }
 
 // copyData reads the client's CopyData messages as a stream.
 type copyData struct {
-	n    *session
-	left []byte
-	end  error // io.EOF after CopyDone
+	session *session
+	left    []byte
+	end     error // io.EOF after CopyDone
 }
 
 // errCopyFail is returned when the client sends CopyFail.
@@ -347,7 +347,7 @@ func (d *copyData) Read(into []byte) (int, error) {
 			return 0, d.end
 		}
 
-		message, err := d.n.back.Receive()
+		message, err := d.session.backend.Receive()
 		if err != nil {
 			return 0, err
 		}
@@ -371,10 +371,10 @@ func (d *copyData) Read(into []byte) (int, error) {
 }
 
 // copyIn inserts rows, in one transaction.
-func (n *session) copyIn(ctx context.Context, c *copying) (count int64, err error) {
-	e := n.in(ctx)
+func (s *session) copyIn(ctx context.Context, c *copyCommand) (count int64, err error) {
+	e := s.executorFor(ctx)
 	rows, err := c.newBatch(e)
-	if err == nil && n.sql.Status() == 'I' {
+	if err == nil && s.sql.Status() == 'I' {
 		err = e.do("BEGIN")
 		defer func() { err = e.end(err) }()
 	}
@@ -383,23 +383,23 @@ func (n *session) copyIn(ctx context.Context, c *copying) (count int64, err erro
 		return 0, err
 	}
 
-	n.send(&pgproto3.CopyInResponse{OverallFormat: c.format(),
+	s.send(&pgproto3.CopyInResponse{OverallFormat: c.format(),
 		ColumnFormatCodes: c.formats(len(rows.columns))})
-	if err := n.flush(); err != nil {
+	if err := s.flush(); err != nil {
 		return 0, err
 	}
 
 	e.imported = true
-	data := &copyData{n: n}
+	data := &copyData{session: s}
 	count, err = c.insertAll(rows, data)
 	_, left := io.Copy(io.Discard, data) // the client keeps sending until it reads the error
 	return count, cmp.Or(err, left)
 }
 
 // insertAll inserts the rows in data, and returns their number.
-func (c *copying) insertAll(rows *batch, data io.Reader) (count int64, err error) {
-	chunks := c.newReader(rows.e.n, rows.columns, data).chunks(rows.most)
-	if rows.most > 1 {
+func (c *copyCommand) insertAll(rows *batch, data io.Reader) (count int64, err error) {
+	chunks := c.newReader(rows.e.session, rows.columns, data).chunks(rows.maxRows)
+	if rows.maxRows > 1 {
 		chunks = readAhead(chunks)
 	}
 
@@ -417,7 +417,7 @@ func (c *copying) insertAll(rows *batch, data io.Reader) (count int64, err error
 }
 
 // checkHeader compares the first row with the columns, for HEADER MATCH.
-func (c *copying) checkHeader(row []storage.SQLValue, columns []bind.Column) error {
+func (c *copyCommand) checkHeader(row []storage.SQLValue, columns []bind.Column) error {
 	named := func(v storage.SQLValue, column bind.Column) bool {
 		return strings.EqualFold(types.String(v), column.Name)
 	}
@@ -448,7 +448,7 @@ func appendFields(fields []string, line string, delimiter byte) []string {
 const maxCopyLine = 32 << 20
 
 // textRows returns a function that reads a row, which is valid until the next call.
-func (c *copying) textRows(r io.Reader) func() ([]storage.SQLValue, error) {
+func (c *copyCommand) textRows(r io.Reader) func() ([]storage.SQLValue, error) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 64<<10), maxCopyLine)
 

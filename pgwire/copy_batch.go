@@ -24,34 +24,34 @@ type batch struct {
 	e       *executor
 	table   string
 	columns []bind.Column
-	most    int        // rows of a statement
+	maxRows int        // rows of a statement
 	full    *statement // for that many
 	begun   bool       // a statement has run
 }
 
 // newBatch prepares the insertion of rows.
-func (c *copying) newBatch(e *executor) (*batch, error) {
-	selection := e.n.newStatement(c.selection())
+func (c *copyCommand) newBatch(e *executor) (*batch, error) {
+	selection := e.session.newStatement(c.selection())
 	if err := e.prepare(selection); err != nil {
 		return nil, err
 	}
 
-	b := &batch{e: e, table: c.table, columns: selection.shape, most: 1}
-	if e.n.databaseIsPostgreSQL() {
-		b.most = max(batchValues/max(len(b.columns), 1), 1)
+	b := &batch{e: e, table: c.table, columns: selection.shape, maxRows: 1}
+	if e.session.databaseIsPostgreSQL() {
+		b.maxRows = max(batchValues/max(len(b.columns), 1), 1)
 	}
 
-	b.full = b.insertion(b.most)
+	b.full = b.insertion(b.maxRows)
 	return b, e.prepare(b.full)
 }
 
 // omitGenerated lists the columns of a COPY without a list, if its table has generated ones.
-func (c *copying) omitGenerated(e *executor) error {
-	if c.columns != nil || c.query != "" || !e.n.databaseIsPostgreSQL() {
+func (c *copyCommand) omitGenerated(e *executor) error {
+	if c.columns != nil || c.query != "" || !e.session.databaseIsPostgreSQL() {
 		return nil
 	}
 
-	all := e.n.newStatement(c.selection())
+	all := e.session.newStatement(c.selection())
 	if err := e.prepare(all); err != nil || len(all.Tables) == 0 {
 		return err
 	}
@@ -81,7 +81,7 @@ func (b *batch) insertion(rows int) *statement {
 		overriding = ""
 	}
 
-	return b.e.n.newStatement("INSERT INTO " + b.table + " (" + syntax.Identifiers(names) +
+	return b.e.session.newStatement("INSERT INTO " + b.table + " (" + syntax.Identifiers(names) +
 		") " + overriding + "VALUES " + strings.Join(tuples, ", "))
 }
 
@@ -96,22 +96,22 @@ func (b *batch) insert(c chunk) (int64, error) {
 		return 0, fmt.Errorf("row %d: %w", c.line, err)
 	case err != nil:
 		return 0, fmt.Errorf("rows %d to %d: %w", c.line-int64(c.rows)+1, c.line, err)
-	case b.e.n.databaseIsPostgreSQL():
+	case b.e.session.databaseIsPostgreSQL():
 		return countOf(tag), nil
 	}
 	return int64(c.rows), nil
 }
 
 func (b *batch) run(c chunk) (tag string, err error) {
-	s := b.full
-	if c.rows < b.most {
-		s = b.insertion(c.rows)
-		if err := b.e.prepare(s); err != nil {
+	stmt := b.full
+	if c.rows < b.maxRows {
+		stmt = b.insertion(c.rows)
+		if err := b.e.prepare(stmt); err != nil {
 			return "", err
 		}
 	}
 
-	s.continues = b.begun
+	stmt.continues = b.begun
 	b.begun = true
-	return b.e.run(s, c.values, nil)
+	return b.e.run(stmt, c.values, nil)
 }

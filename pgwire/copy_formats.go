@@ -22,14 +22,14 @@ var (
 )
 
 // format returns the format code for CopyInResponse and CopyOutResponse.
-func (c *copying) format() byte {
+func (c *copyCommand) format() byte {
 	if c.binary {
 		return formatBinary
 	}
 	return formatText
 }
 
-func (c *copying) formats(columns int) []uint16 {
+func (c *copyCommand) formats(columns int) []uint16 {
 	return slices.Repeat([]uint16{uint16(c.format())}, columns)
 }
 
@@ -42,8 +42,8 @@ func (s *copySink) writeBinary(row []storage.SQLValue) (err error) {
 	}
 
 	s.scratch = b
-	s.n.send(&pgproto3.CopyData{Data: b})
-	return s.n.sized(len(b))
+	s.session.send(&pgproto3.CopyData{Data: b})
+	return s.session.flushIfFull(len(b))
 }
 
 var errBinaryCopy = &storage.SQLError{State: "22P04", Message: "this is not the binary format of COPY"}
@@ -104,9 +104,9 @@ func endOfBinary(r *bufio.Reader, count int16) error {
 }
 
 // quoted formats a CSV field. A text that would be read as NULL is quoted.
-func (c *copying) quoted(text, column string) string {
+func (c *copyCommand) quoted(text, column string) string {
 	quote, escape := string(c.quote), string(c.escape)
-	if text != c.null && text != `\.` && !strings.ContainsAny(text, quote+"\r\n"+string(c.delimiter)) && !slices.Contains(c.always, "*") && !slices.Contains(c.always, strings.ToLower(column)) {
+	if text != c.null && text != `\.` && !strings.ContainsAny(text, quote+"\r\n"+string(c.delimiter)) && !slices.Contains(c.forceQuote, "*") && !slices.Contains(c.forceQuote, strings.ToLower(column)) {
 		return text
 	}
 
@@ -117,7 +117,7 @@ func (c *copying) quoted(text, column string) string {
 }
 
 // csvRows reads CSV. Only a field without quotation marks can be NULL.
-func (c *copying) csvRows(r *bufio.Reader) func() ([]storage.SQLValue, error) {
+func (c *copyCommand) csvRows(r *bufio.Reader) func() ([]storage.SQLValue, error) {
 	return func() (row []storage.SQLValue, err error) {
 		var field []byte
 		size := 0
@@ -174,7 +174,7 @@ func (c *copying) csvRows(r *bufio.Reader) func() ([]storage.SQLValue, error) {
 }
 
 // follows reports whether the next byte is a quote or an escape character.
-func (c *copying) follows(r *bufio.Reader) bool {
+func (c *copyCommand) follows(r *bufio.Reader) bool {
 	return followedBy(r, c.quote) || followedBy(r, c.escape)
 }
 

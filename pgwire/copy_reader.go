@@ -20,7 +20,7 @@ import (
 // copyReader reads and converts the rows of COPY FROM. It shares no state with the session, so it can
 // run while earlier rows are inserted.
 type copyReader struct {
-	*copying
+	*copyCommand
 	columns []bind.Column
 	next    func() ([]storage.SQLValue, error)
 	parsers []fieldParser // nil for the binary format
@@ -36,8 +36,8 @@ type chunk struct {
 	err    error
 }
 
-func (c *copying) newReader(n *session, columns []bind.Column, data io.Reader) *copyReader {
-	r, in := &copyReader{copying: c, columns: columns}, bufio.NewReaderSize(data, 64<<10)
+func (c *copyCommand) newReader(s *session, columns []bind.Column, data io.Reader) *copyReader {
+	r, in := &copyReader{copyCommand: c, columns: columns}, bufio.NewReaderSize(data, 64<<10)
 	switch {
 	case c.binary:
 		r.next = binaryRows(in, columns)
@@ -49,7 +49,7 @@ func (c *copying) newReader(n *session, columns []bind.Column, data io.Reader) *
 	}
 
 	for _, column := range columns {
-		r.parsers = append(r.parsers, n.fieldParser(column.Type))
+		r.parsers = append(r.parsers, s.fieldParser(column.Type))
 	}
 	return r
 }
@@ -59,18 +59,18 @@ type fieldParser func(string) (storage.SQLValue, error)
 
 // fieldParser returns the parser for a type under the current settings. In an untyped column, \x begins
 // a BLOB.
-func (n *session) fieldParser(t types.Type) fieldParser {
+func (s *session) fieldParser(t types.Type) fieldParser {
 	if !t.Known() {
 		t = types.Declared("BLOB")
 	} else if t.Rigor == types.Strict { // other columns are copied out as stored, in UTC
-		t = t.In(n.zone())
+		t = t.In(s.zone())
 	}
 
-	if !n.followsDateStyle(t) {
+	if !s.followsDateStyle(t) {
 		return t.Accept
 	}
 
-	settings := maps.Clone(n.settings)
+	settings := maps.Clone(s.settings)
 	return func(text string) (storage.SQLValue, error) { return t.Accept(pgsetting.MonthFirst(text, settings)) }
 }
 
@@ -142,7 +142,7 @@ const aheadChunks = 16
 func readAhead(chunks iter.Seq[chunk]) iter.Seq[chunk] {
 	return func(yield func(chunk) bool) {
 		ready := make(chan chunk, aheadChunks)
-		room := semaphore.NewWeighted(batchBytes)
+		budget := semaphore.NewWeighted(batchBytes)
 		ctx, stop := context.WithCancel(context.Background())
 		var panicked any
 
@@ -150,7 +150,7 @@ func readAhead(chunks iter.Seq[chunk]) iter.Seq[chunk] {
 			defer close(ready)
 			defer func() { panicked = recover() }()
 			for c := range chunks {
-				if room.Acquire(ctx, c.weight()) != nil {
+				if budget.Acquire(ctx, c.weight()) != nil {
 					return
 				}
 				ready <- c
@@ -170,7 +170,7 @@ func readAhead(chunks iter.Seq[chunk]) iter.Seq[chunk] {
 			if !yield(c) {
 				return
 			}
-			room.Release(c.weight())
+			budget.Release(c.weight())
 		}
 	}
 }

@@ -24,7 +24,7 @@ type cursor struct {
 	hold    bool // stays when the transaction ends
 	binary  bool
 	columns []bind.Column
-	rows    *held
+	rows    *heldRows
 }
 
 func (c *cursor) begin(columns []bind.Column) error {
@@ -35,23 +35,23 @@ func (c *cursor) begin(columns []bind.Column) error {
 func (c *cursor) row(row []storage.SQLValue) error { return c.rows.put(row) }
 
 // objectName returns the name of a cursor or a prepared statement.
-func (n *session) objectName(t syntax.Token) string {
-	if n.lexicalDialect() == pgsql.PostgreSQL {
+func (s *session) objectName(t syntax.Token) string {
+	if s.lexicalDialect() == pgsql.PostgreSQL {
 		return t.Folded()
 	}
 	return t.Value()
 }
 
 // declare runs DECLARE name [BINARY] [INSENSITIVE] [[NO] SCROLL] CURSOR [WITH[OUT] HOLD] FOR query.
-func (n *session) declare(ctx context.Context, s *statement) error {
-	tokens := s.Tokens()
+func (s *session) declare(ctx context.Context, stmt *statement) error {
+	tokens := stmt.Tokens()
 	at := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("FOR") })
 	if at < 3 {
 		return &storage.SQLError{State: "42601", Message: "write DECLARE name CURSOR FOR query"}
 	}
 
 	c := &cursor{}
-	name := n.objectName(tokens[1])
+	name := s.objectName(tokens[1])
 	for i, t := range tokens[2:at] {
 		switch strings.ToUpper(t.Text) {
 		case "BINARY":
@@ -65,36 +65,36 @@ func (n *session) declare(ctx context.Context, s *statement) error {
 		}
 	}
 
-	if !c.hold && n.sql.Status() == 'I' {
+	if !c.hold && s.sql.Status() == 'I' {
 		return &storage.SQLError{State: "25P01", Message: "DECLARE CURSOR can only be used in transaction blocks", Hint: "begin one, or write WITH HOLD"}
 	}
-	if n.cursors[name] != nil {
+	if s.cursors[name] != nil {
 		return &storage.SQLError{State: "42P03", Message: fmt.Sprintf("cursor %q already exists", name)}
 	}
-	if len(n.cursors) >= MaxCursors {
+	if len(s.cursors) >= MaxCursors {
 		return tooMany("cursors")
 	}
 
-	c.rows = n.newHeld()
-	if err := n.in(ctx).runDumped(n.newStatement(s.Text[tokens[at].End():]), c); err != nil {
+	c.rows = s.newHeldRows()
+	if err := s.executorFor(ctx).runDumped(s.newStatement(stmt.Text[tokens[at].End():]), c); err != nil {
 		c.rows.Close()
 		return err
 	}
 
-	n.cursors[name] = c
+	s.cursors[name] = c
 	return nil
 }
 
 // fetch runs FETCH or MOVE [NEXT | FORWARD | count | ALL | FORWARD count | FORWARD ALL] [FROM | IN]
 // name.
-func (n *session) fetch(ctx context.Context, s *statement, out *stream) (int64, error) {
-	tokens := s.Tokens()
+func (s *session) fetch(ctx context.Context, stmt *statement, out *stream) (int64, error) {
+	tokens := stmt.Tokens()
 	verb := strings.ToUpper(tokens[0].Text)
 	if len(tokens) < 2 {
 		return 0, &storage.SQLError{State: "42601", Message: "write " + verb + " count FROM name"}
 	}
 
-	name := n.objectName(tokens[len(tokens)-1])
+	name := s.objectName(tokens[len(tokens)-1])
 	count := int64(1)
 	for _, t := range tokens[1 : len(tokens)-1] {
 		switch up := strings.ToUpper(t.Text); up {
@@ -111,7 +111,7 @@ func (n *session) fetch(ctx context.Context, s *statement, out *stream) (int64, 
 		}
 	}
 
-	c := n.cursors[name]
+	c := s.cursors[name]
 	if c == nil {
 		return 0, &storage.SQLError{State: "34000",
 			Message: fmt.Sprintf("cursor %q does not exist", name)}
@@ -148,40 +148,40 @@ func (c *cursor) send(ctx context.Context, out *stream, count int64, skip bool) 
 }
 
 // closeCursor runs CLOSE name or CLOSE ALL.
-func (n *session) closeCursor(s *statement) error {
-	tokens := s.Tokens()
+func (s *session) closeCursor(stmt *statement) error {
+	tokens := stmt.Tokens()
 	if len(tokens) != 2 {
 		return &storage.SQLError{State: "42601", Message: "write CLOSE name"}
 	}
 	if tokens[1].Is("ALL") {
-		n.dropCursors(true)
+		s.dropCursors(true)
 		return nil
 	}
 
-	name := n.objectName(tokens[1])
-	c := n.cursors[name]
+	name := s.objectName(tokens[1])
+	c := s.cursors[name]
 	if c == nil {
 		return &storage.SQLError{State: "34000", Message: fmt.Sprintf("cursor %q does not exist", name)}
 	}
 
 	c.rows.Close()
-	delete(n.cursors, name)
+	delete(s.cursors, name)
 	return nil
 }
 
 // dropCursors closes the cursors without HOLD, or all cursors.
-func (n *session) dropCursors(all bool) {
-	for name, c := range n.cursors {
+func (s *session) dropCursors(all bool) {
+	for name, c := range s.cursors {
 		if all || !c.hold {
 			c.rows.Close()
-			delete(n.cursors, name)
+			delete(s.cursors, name)
 		}
 	}
 }
 
 // prepareSQL runs PREPARE name [(types)] AS statement.
-func (n *session) prepareSQL(ctx context.Context, s *statement) error {
-	tokens := s.Tokens()
+func (s *session) prepareSQL(ctx context.Context, stmt *statement) error {
+	tokens := stmt.Tokens()
 	if len(tokens) > 1 && tokens[1].Is("TRANSACTION") {
 		return &storage.SQLError{State: "0A000", Message: "prepared transactions are not supported", Hint: "COMMIT is durable on a majority of the nodes when it returns"}
 	}
@@ -191,11 +191,11 @@ func (n *session) prepareSQL(ctx context.Context, s *statement) error {
 		return &storage.SQLError{State: "42601", Message: "write PREPARE name AS statement"}
 	}
 
-	text := s.Text[tokens[as].End():]
-	if as > 4 && n.databaseIsPostgreSQL() {
-		text = castParameters(text, s.Text[tokens[2].End():tokens[as-1].Pos])
+	text := stmt.Text[tokens[as].End():]
+	if as > 4 && s.databaseIsPostgreSQL() {
+		text = castParameters(text, stmt.Text[tokens[2].End():tokens[as-1].Pos])
 	}
-	return n.prepare(ctx, n.objectName(tokens[1]), n.newStatement(text))
+	return s.prepare(ctx, s.objectName(tokens[1]), s.newStatement(text))
 }
 
 // castParameters casts the parameters of a statement to a list of types.
@@ -227,24 +227,24 @@ func castParameters(sql, list string) string {
 
 // expand resolves EXECUTE name [(values)] to the prepared statement, with the values substituted
 // for its parameters. It returns any other statement unchanged.
-func (n *session) expand(s *statement) (*statement, error) {
-	if s.Verb != "EXECUTE" {
-		return s, nil
+func (s *session) expand(stmt *statement) (*statement, error) {
+	if stmt.Verb != "EXECUTE" {
+		return stmt, nil
 	}
 
-	tree, err := s.Parse(n.executor.namespace)
+	tree, err := stmt.Parse(s.executor.namespace)
 	if err != nil {
 		return nil, err
 	}
 
 	call := tree.Root.(*syntax.Call)
-	if s, err = n.statement(call.Name.Name); err != nil {
+	if stmt, err = s.statement(call.Name.Name); err != nil {
 		return nil, err
 	}
 
 	var out strings.Builder
 	end := 0
-	for t := range syntax.Scan(s.Text) {
+	for t := range syntax.Scan(stmt.Text) {
 		if t.Kind != syntax.Parameter || t.Is("?") || out.Len() > syntax.MaxSize {
 			continue
 		}
@@ -256,9 +256,9 @@ func (n *session) expand(s *statement) (*statement, error) {
 				call.Name.Name)
 		}
 
-		out.WriteString(s.Text[end:t.Pos] + "(" + tree.Text(call.Args[i-1]) + ")")
+		out.WriteString(stmt.Text[end:t.Pos] + "(" + tree.Text(call.Args[i-1]) + ")")
 		end = t.End()
 	}
 
-	return n.newStatement(out.String() + s.Text[end:]), nil
+	return s.newStatement(out.String() + stmt.Text[end:]), nil
 }

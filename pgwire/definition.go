@@ -26,15 +26,15 @@ import (
 // and reshape work on.
 type migration struct {
 	*executor
-	tree   *syntax.Tree
-	args   []storage.SQLValue // of CREATE TABLE … AS
-	tag    string             // if it is not the usual one
-	seed   uint64
-	most   int64 // see [storage.SQLStatement.MaxChange]
-	own    bool  // the migration began the transaction itself
-	wrote  bool  // a step has changed something
-	large  bool  // it does not fit in one transaction
-	silent bool  // it is being repeated, so the client has had its notices
+	tree            *syntax.Tree
+	args            []storage.SQLValue // of CREATE TABLE … AS
+	tag             string             // if it is not the usual one
+	seed            uint64
+	maxChange       int64 // see [storage.SQLStatement.MaxChange]
+	ownsTransaction bool  // the migration began the transaction itself
+	wrote           bool  // a step has changed something
+	large           bool  // it does not fit in one transaction
+	silent          bool  // it is being repeated, so the client has had its notices
 }
 
 // history records what an open transaction has done, as long as that can be done again without the
@@ -57,24 +57,24 @@ func (h *history) note(in storage.SQLStatement, kind database.StatementKind) {
 
 // migrate runs a statement that changes the schema, and returns its command tag.
 func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) (tag string, err error) {
-	e.outdated() // refresh now, since the statement may have no step that detects a stale schema
-	if err := e.n.checkDates(tree); err != nil {
+	e.refreshSchema() // refresh now, since the statement may have no step that detects a stale schema
+	if err := e.session.checkDates(tree); err != nil {
 		return "", err
 	}
 
-	e.drawn = drawn{}
-	before, open := e.history, e.n.sql.Status() != database.TxIdle
+	e.drawn = sequenceValue{}
+	before, open := e.history, e.session.sql.Status() != database.TxIdle
 	if !open {
 		before = history{}
 	}
 
 	m := &migration{executor: e, tree: tree, args: args, seed: rand.Uint64()}
 	if m.repeatable(before) && m.sparesWriters() {
-		m.most = e.n.server.partsFrom
+		m.maxChange = e.session.server.partsFrom
 	}
 
 	err = m.attempt()
-	m.most = 0
+	m.maxChange = 0
 	if exceedsTransaction(err) {
 		err = m.inParts(err, before, open)
 	}
@@ -104,7 +104,7 @@ func (m *migration) sparesWriters() bool {
 		return d.Verb == "ALTER" && !m.imported
 	}
 	concurrently := slices.ContainsFunc(m.tree.Tokens, func(t syntax.Token) bool { return t.Is("CONCURRENTLY") })
-	return concurrently || !m.n.databaseIsPostgreSQL() && !m.imported
+	return concurrently || !m.session.databaseIsPostgreSQL() && !m.imported
 }
 
 // maxRepeated limits the statements that a transaction keeps in its history.
@@ -112,9 +112,9 @@ const maxRepeated = 200
 
 // attempt runs the statement once.
 func (m *migration) attempt() error {
-	m.own, m.wrote = false, false
+	m.ownsTransaction, m.wrote = false, false
 	err := ddl.Run(m, m.tree, m.dialect())
-	if !m.own {
+	if !m.ownsTransaction {
 		return err
 	}
 	if err = m.end(err); database.StateOf(err) == database.StateConflict {
@@ -142,7 +142,7 @@ func (m *migration) inParts(tooLarge error, before history, open bool) (err erro
 
 	m.large, m.silent = true, true
 	table := ""
-	for range attempts {
+	for range maxAttempts {
 		if open {
 			err = m.restart(before.migrations)
 		}
@@ -204,7 +204,7 @@ func (m *migration) restart(earlier []*migration) error {
 
 // control ends or begins the transaction in the database only: for the session it goes on.
 func (m *migration) control(verb string) error {
-	_, _, err := m.n.sql.Run(m.ctx, m.inTransaction(storage.SQLStatement{SQL: verb}), &storage.SQLRows{})
+	_, _, err := m.session.sql.Run(m.ctx, m.inTransaction(storage.SQLStatement{SQL: verb}), &storage.SQLRows{})
 	m.schema = nil
 	return err
 }
@@ -263,10 +263,10 @@ func request(step altertable.Step) storage.SQLStatement {
 
 // Begin implements [ddl.Database].
 func (m *migration) Begin() error {
-	if m.n.sql.Status() != database.TxIdle {
+	if m.session.sql.Status() != database.TxIdle {
 		return nil
 	}
-	m.own = true
+	m.ownsTransaction = true
 	return m.do("BEGIN")
 }
 
@@ -304,11 +304,11 @@ func (m *migration) Run(step altertable.Step) ([][]any, error) {
 // step runs a step. It fails if the schema is outdated, unless the statement can no longer be
 // started again because it has changed the client's transaction.
 func (m *migration) step(in storage.SQLStatement, to storage.SQLSink) (storage.SQLOutcome, error) {
-	if m.schema != nil && in.SQL != m.tree.Source && (m.own || !m.wrote) {
+	if m.schema != nil && in.SQL != m.tree.Source && (m.ownsTransaction || !m.wrote) {
 		in.Schema = &m.schema.Version
 	}
 
-	in.MaxChange = m.most
+	in.MaxChange = m.maxChange
 	in.Locking = m.locking()
 	done, err := m.exec(in, to)
 	m.wrote = m.wrote || !done.Kind.ReadOnly
@@ -349,17 +349,17 @@ func (m *migration) Notice(state, message string) {
 	switch {
 	case m.silent:
 	case strings.HasPrefix(state, "01"):
-		m.n.notice(state, message)
-	case quietLevels.Has(m.n.settings["client_min_messages"]):
+		m.session.notice(state, message)
+	case quietLevels.Has(m.session.settings["client_min_messages"]):
 	default:
-		m.n.send(&pgproto3.NoticeResponse{Severity: "NOTICE", SeverityUnlocalized: "NOTICE",
+		m.session.send(&pgproto3.NoticeResponse{Severity: "NOTICE", SeverityUnlocalized: "NOTICE",
 			Code: state, Message: message})
 	}
 }
 
 // Env implements [pgddl.Session].
 func (m *migration) Env() bind.Env {
-	env := bind.Env{Dialect: m.dialect(), Zone: m.Zone(), Constants: m.n.constants, System: m.catalog}
+	env := bind.Env{Dialect: m.dialect(), Zone: m.Zone(), Constants: m.session.constants, System: m.catalog}
 	if m.tree.Root.(*syntax.Definition).Verb != "REFRESH" { // which runs a stored query
 		env.Mail = m.mailViews()
 	}
@@ -367,7 +367,7 @@ func (m *migration) Env() bind.Env {
 }
 
 // ChecksBodies tells package ddl whether to look up the names in a new function.
-func (m *migration) ChecksBodies() bool { return m.n.settings["check_function_bodies"] != "off" }
+func (m *migration) ChecksBodies() bool { return m.session.settings["check_function_bodies"] != "off" }
 
 // Complete implements [pgddl.Session].
 func (m *migration) Complete(tag string) { m.tag = tag }
@@ -383,7 +383,7 @@ func (m *migration) Define(sql string) (err error) {
 }
 
 // HasLevel implements [pgddl.Session].
-func (m *migration) HasLevel(level int) bool { return m.n.server.hasLevel(level) }
+func (m *migration) HasLevel(level int) bool { return m.session.server.hasLevel(level) }
 
 // Vacuum implements [pgddl.Session].
 func (m *migration) Vacuum() error { return m.do("VACUUM") }

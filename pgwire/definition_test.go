@@ -53,8 +53,8 @@ func (f *fixture) inspect(sql string) string {
 
 const countTemporary = "SELECT count(*) FROM sqlite_schema WHERE name GLOB 'trivet_temp*'"
 
-// checkTidy fails unless the database is intact and has no temporary objects.
-func (f *fixture) checkTidy() {
+// checkIntact fails unless the database is intact and has no temporary objects.
+func (f *fixture) checkIntact() {
 	f.t.Helper()
 	if left, state := f.inspect(countTemporary), f.inspect("PRAGMA integrity_check"); left != "0" || state != "ok" {
 		f.t.Fatalf("%s temporary objects are left, and the integrity check says %s", left, state)
@@ -98,7 +98,7 @@ func TestLargeTableIsAlteredInPlace(t *testing.T) {
 				A: SELECT count(*), count(DISTINCT at) FROM item WHERE kind = 'old' -> 3001 1`)
 		}
 
-		f.checkTidy()
+		f.checkIntact()
 		if f.inspect(root) != before {
 			t.Error("the table was rebuilt")
 		}
@@ -124,7 +124,7 @@ func TestKeysOfLargeTableChangeInPlace(t *testing.T) {
 			A: INSERT INTO pair VALUES (0, 1, 0)
 			A: BEGIN; DELETE FROM part; ALTER TABLE pair DROP CONSTRAINT pair_pkey; COMMIT
 			A: INSERT INTO pair VALUES (1, 1, -1)`)
-		f.checkTidy()
+		f.checkIntact()
 	})
 }
 
@@ -154,7 +154,7 @@ func TestLargeTableIsRewrittenInParts(t *testing.T) {
 			A: SELECT count(*), (SELECT count(*) FROM part) FROM item WHERE kind = 'old' -> 3000 1
 			A: DELETE FROM item WHERE id = 1
 			A: SELECT count(*) FROM part -> 0`)
-		f.checkTidy()
+		f.checkIntact()
 	})
 }
 
@@ -185,7 +185,7 @@ func TestLargeChangeSparesWriters(t *testing.T) {
 		must(c.CopyFrom(t.Context(), strings.NewReader("1\n"), "COPY part (item) FROM STDIN"))
 		check("ALTER TABLE item ALTER n TYPE int USING n::int", false)
 		interleave(t, []*pgconn.PgConn{c}, "A: SELECT count(*), max(n), count(more) FROM item -> 3000 3000 0")
-		f.checkTidy()
+		f.checkIntact()
 	})
 }
 
@@ -207,7 +207,7 @@ func TestLargeTableGetsKeyAndIsEmptied(t *testing.T) {
 				A: SELECT count(*), (SELECT count(*) FROM part) FROM item -> 0 0`)
 		}
 
-		f.checkTidy()
+		f.checkIntact()
 	})
 }
 
@@ -244,17 +244,17 @@ func TestRewriteKeepsConcurrentWrites(t *testing.T) {
 		if sum := brief(sessions[0], "SELECT sum(n) FROM item"); got != "ALTER TABLE" || sum != want {
 			t.Errorf("%s after %v rounds: the sum is %s, want %s", got, rounds, sum, want)
 		}
-		f.checkTidy()
+		f.checkIntact()
 	})
 }
 
-// interrupted is a database whose steps fail after a number of them, as if its node had died.
-type interrupted struct {
+// failingDatabase is a database whose steps fail after a number of them, as if its node had died.
+type failingDatabase struct {
 	autocommit
 	left int
 }
 
-func (d *interrupted) Run(step altertable.Step) ([][]any, error) {
+func (d *failingDatabase) Run(step altertable.Step) ([][]any, error) {
 	if d.left--; d.left < 0 {
 		return nil, context.Canceled
 	}
@@ -265,18 +265,18 @@ func TestAbandonedCopyIsRemoved(t *testing.T) {
 	f, sessions := withLargeTable(t, "postgresql", 1)
 	user := storage.SQLUser{Operator: true}
 	dead := f.server.Translate(must(f.store.OpenSQL(t.Context(), user, "app", "")), user, "ann", "app").(*local)
-	defer dead.n.sql.Close()
+	defer dead.session.sql.Close()
 
-	e := dead.n.in(t.Context())
+	e := dead.session.executorFor(t.Context())
 	must(e.temporaryPrefix())
 
 	item := must(must(e.Schema()).Table("item"))
-	if err := (altertable.Change{Old: item, New: item}).Copy(&interrupted{autocommit{e}, 11}); err == nil {
+	if err := (altertable.Change{Old: item, New: item}).Copy(&failingDatabase{autocommit{e}, 11}); err == nil {
 		t.Fatal("the copy was not interrupted")
 	}
 
 	login := func() string {
-		f.server.swept.Clear()
+		f.server.lastSweep.Clear()
 		c := must(f.connect("ann", "app", ""))
 		defer c.Close(t.Context())
 		return brief(c.PgConn(), "UPDATE item SET n = n WHERE id = 1")
@@ -289,7 +289,7 @@ func TestAbandonedCopyIsRemoved(t *testing.T) {
 
 	e.temporary.release()
 	login()
-	f.checkTidy()
+	f.checkIntact()
 	interleave(t, sessions, "A: SELECT count(*) FROM item -> 3000")
 }
 
@@ -356,7 +356,7 @@ func TestClientsCannotEditTheSchema(t *testing.T) {
 			t.Errorf("%s was accepted", sql)
 		}
 	}
-	f.checkTidy()
+	f.checkIntact()
 }
 
 func TestCopyIntoSpecialColumns(t *testing.T) {

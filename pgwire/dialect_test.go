@@ -121,7 +121,7 @@ func TestOnlyOwnersWriteStoredForms(t *testing.T) {
 	must(f.store.GrantDatabase(t.Context(), "shop", "bob@example.org", "write"))
 	const insert = "SET trivet.untranslated = on; INSERT OR IGNORE INTO t VALUES (1)"
 	expectValues(t, f.open(""), [][2]string{{"CREATE TABLE t (n int)", ""}, {insert, ""}})
-	bob := f.opened("bob")
+	bob := f.connectWhenAdmitted("bob")
 	defer bob.Close(t.Context())
 
 	expectValues(t, bob, [][2]string{

@@ -15,15 +15,15 @@ import (
 
 // dumping reports whether the client is pg_dump. Its application name can be overridden, but it
 // always turns synchronized scans off.
-func (n *session) dumping() bool {
-	return n.settings["application_name"] == "pg_dump" ||
-		n.settings["synchronize_seqscans"] == "off" && n.settings["row_security"] == "off"
+func (s *session) dumping() bool {
+	return s.settings["application_name"] == "pg_dump" ||
+		s.settings["synchronize_seqscans"] == "off" && s.settings["row_security"] == "off"
 }
 
 // beginDump makes a query of the catalogue fix the snapshot of pg_dump's transaction, so that the
 // definitions fit the rows.
 func (e *executor) beginDump() error {
-	if !e.n.dumping() || e.n.sql.Status() == database.TxIdle {
+	if !e.session.dumping() || e.session.sql.Status() == database.TxIdle {
 		return nil
 	}
 	return e.do("SELECT 1 FROM sqlite_schema LIMIT 1")
@@ -45,7 +45,7 @@ func (e *executor) lockToRead(tokens []syntax.Token) error {
 	names, _ := lockedTables(tokens)
 	for _, name := range names {
 		t, err := e.table(name)
-		if err == nil && e.n.dumping() && !e.schema.IsPostgreSQL() {
+		if err == nil && e.session.dumping() && !e.schema.IsPostgreSQL() {
 			err = portable.New(e.schema).Check(t)
 		}
 		if err != nil {
@@ -56,9 +56,9 @@ func (e *executor) lockToRead(tokens []syntax.Token) error {
 }
 
 // runDumped runs the query of COPY TO or DECLARE.
-func (e *executor) runDumped(s *statement, to sink) error {
-	if current, err := e.Schema(); err == nil && e.n.dumping() && !current.IsPostgreSQL() {
-		t, err := e.translate(s)
+func (e *executor) runDumped(stmt *statement, to sink) error {
+	if current, err := e.Schema(); err == nil && e.session.dumping() && !current.IsPostgreSQL() {
+		t, err := e.translate(stmt)
 		if err != nil {
 			return err
 		}
@@ -72,7 +72,7 @@ func (e *executor) runDumped(s *statement, to sink) error {
 		}
 	}
 
-	_, err := e.run(s, nil, to)
+	_, err := e.run(stmt, nil, to)
 	return err
 }
 

@@ -17,34 +17,34 @@ import (
 // duplicate adds the constraint's name and the key's values to a unique violation, for which SQLite
 // names only the columns. An unknown value is shown as "?".
 func (e *executor) duplicate(
-	err error, table string, columns []string, s *statement, args []storage.SQLValue,
+	err error, table string, columns []string, stmt *statement, args []storage.SQLValue,
 ) error {
 	t, index := e.uniqueIndex(table, columns)
-	values := s.written(columns, args)
-	if t != nil && (slices.Index(s.Tables, t) != 0 || routine.Triggers(t) != nil) {
+	values := stmt.written(columns, args)
+	if t != nil && (slices.Index(stmt.Tables, t) != 0 || routine.Triggers(t) != nil) {
 		values = slices.Repeat([]string{"?"}, len(columns)) // the statement's may not be those of the row
 	}
 
 	if t != nil && index.Where == "" && slices.Contains(values, "?") {
-		row, _ := e.findDuplicate(t, columns, s, args) // on failure, still report the original error
+		row, _ := e.findDuplicate(t, columns, stmt, args) // on failure, still report the original error
 		for i, v := range row {
 			values[i] = t.Column(columns[i]).Type.In(e.Zone()).Format(v)
 		}
 	}
 
-	return &violated{error: err, table: table, constraint: index.Name,
+	return &constraintError{error: err, table: table, constraint: index.Name,
 		detail: fmt.Sprintf("Key (%s)=(%s) already exists.", syntax.Identifiers(columns),
 			strings.Join(values, ", "))}
 }
 
 // uniqueIndex returns a table and its unique index on columns, or nil if there is none.
 func (e *executor) uniqueIndex(table string, columns []string) (*schema.Table, schema.Index) {
-	s, err := e.Schema()
+	current, err := e.Schema()
 	if err != nil {
 		return nil, schema.Index{}
 	}
 
-	if t, _ := s.Table(table); t != nil {
+	if t, _ := current.Table(table); t != nil {
 		for _, x := range t.Indexes() {
 			if x.Unique && slices.EqualFunc(x.Keys, columns, strings.EqualFold) {
 				return t, x
@@ -72,14 +72,14 @@ func (e *executor) partitionIndex(t *schema.Table, columns []string) (found sche
 }
 
 // written returns the literal or parameter values that a single-row statement assigns to columns.
-func (s *statement) written(columns []string, args []storage.SQLValue) []string {
+func (stmt *statement) written(columns []string, args []storage.SQLValue) []string {
 	values := slices.Repeat([]string{"?"}, len(columns))
 	for i, name := range columns {
-		switch n := s.Written[strings.ToLower(name)].(type) {
+		switch n := stmt.Written[strings.ToLower(name)].(type) {
 		case *syntax.Literal:
 			values[i] = n.Value()
 		case *syntax.Param:
-			values[i] = s.Params[n.Number-1].Format(args[n.Number-1])
+			values[i] = stmt.Params[n.Number-1].Format(args[n.Number-1])
 		}
 	}
 	return values
@@ -95,17 +95,17 @@ const firstDuplicate = `WITH pg_keys(%[1]s) AS (%[2]s)
 
 // findDuplicate recomputes the keys of a failed statement and returns the first duplicate, or nil.
 func (e *executor) findDuplicate(
-	t *schema.Table, columns []string, s *statement, args []storage.SQLValue,
+	t *schema.Table, columns []string, stmt *statement, args []storage.SQLValue,
 ) (_ []any, err error) {
 	defer pgsql.Recover(&err)
 
-	if s.Keys == nil || slices.Index(s.Tables, t) != 0 || s.Keys(columns) == "" {
+	if stmt.Keys == nil || slices.Index(stmt.Tables, t) != 0 || stmt.Keys(columns) == "" {
 		return nil, nil
 	}
 
-	args = append(pgsql.Must(s.fit(args, e.Zone())), int64(1))
+	args = append(pgsql.Must(stmt.fit(args, e.Zone())), int64(1))
 	rows, err := e.schema.Read(fmt.Sprintf(firstDuplicate, syntax.Identifiers(columns),
-		s.Keys(columns), syntax.QuoteName(t.Name), len(args)), args...)
+		stmt.Keys(columns), syntax.QuoteName(t.Name), len(args)), args...)
 	if len(rows) == 0 {
 		return nil, err
 	}
@@ -114,21 +114,21 @@ func (e *executor) findDuplicate(
 
 // computedDuplicate returns the detail for the violation of a unique index on expressions in a
 // postgresql database, or "" unless the statement writes one row.
-func (e *executor) computedDuplicate(index string, s *statement, args []storage.SQLValue) (_ string, err error) {
+func (e *executor) computedDuplicate(index string, stmt *statement, args []storage.SQLValue) (_ string, err error) {
 	defer pgsql.Recover(&err)
 
-	if !e.n.databaseIsPostgreSQL() || s.translation == nil || s.Keys == nil || routine.Triggers(s.Tables[0]) != nil {
+	if !e.session.databaseIsPostgreSQL() || stmt.translation == nil || stmt.Keys == nil || routine.Triggers(stmt.Tables[0]) != nil {
 		return "", nil
 	}
 
-	t := s.Tables[0]
+	t := stmt.Tables[0]
 	at := slices.IndexFunc(t.Indexes(), func(x schema.Index) bool { return x.Name == index })
 	if at < 0 {
 		return "", nil
 	}
 
 	keys := strings.Join(t.Indexes()[at].Keys, ", ")
-	tree := pgsql.Must(s.schema.Parse("SELECT " + keys))
+	tree := pgsql.Must(stmt.schema.Parse("SELECT " + keys))
 	var columns, computed []string
 	for _, token := range tree.Tokens {
 		if name := token.Folded(); t.Column(name) != nil && !slices.Contains(columns, name) {
@@ -136,20 +136,20 @@ func (e *executor) computedDuplicate(index string, s *statement, args []storage.
 		}
 	}
 
-	if columns == nil || s.Keys(columns) == "" {
+	if columns == nil || stmt.Keys(columns) == "" {
 		return "", nil
 	}
 
-	parts := bind.NewParts(tree, bind.Env{Schema: s.schema, Dialect: pgsql.PostgreSQL, Zone: e.Zone()})
+	parts := bind.NewParts(tree, bind.Env{Schema: stmt.schema, Dialect: pgsql.PostgreSQL, Zone: e.Zone()})
 	var kinds []types.Type
 	for _, item := range tree.Root.(*syntax.Query).Terms[0].(*syntax.Select).Items {
 		kinds = append(kinds, parts.Expr(item.X, t, types.Type{}))
 		computed = append(computed, parts.Text(item.X))
 	}
 
-	args = append(pgsql.Must(s.fit(args, e.Zone())), int64(2))
-	rows := pgsql.Must(s.schema.Read(fmt.Sprintf("WITH pg_keys(%s) AS (%s) SELECT %s FROM pg_keys AS %s LIMIT $%d",
-		syntax.Identifiers(columns), s.Keys(columns), strings.Join(computed, ", "), syntax.QuoteName(t.Name),
+	args = append(pgsql.Must(stmt.fit(args, e.Zone())), int64(2))
+	rows := pgsql.Must(stmt.schema.Read(fmt.Sprintf("WITH pg_keys(%s) AS (%s) SELECT %s FROM pg_keys AS %s LIMIT $%d",
+		syntax.Identifiers(columns), stmt.Keys(columns), strings.Join(computed, ", "), syntax.QuoteName(t.Name),
 		len(args)), args...))
 	if len(rows) != 1 || slices.Contains(rows[0], nil) {
 		return "", nil

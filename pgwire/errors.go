@@ -26,9 +26,9 @@ func mapOffset(err error, to func(offset int) int) error {
 	return &there
 }
 
-// traced maps the offset of SQLite's error back to the client's text. If both parsers rejected the
+// withClientOffset maps the offset of SQLite's error back to the client's text. If both parsers rejected the
 // statement, it returns the error of the one that got further.
-func (t *translation) traced(err error) error {
+func (t *translation) withClientOffset(err error) error {
 	e, ok := errors.AsType[*storage.SQLError](err)
 	switch {
 	case ok && t.parseErr != nil && e.State == "42601" && e.Offset > 0 && e.Offset < t.parseErr.Offset:
@@ -46,17 +46,17 @@ func toCharOffset(err error, text string) error {
 	})
 }
 
-// violated is a constraint error with the fields that clients inspect.
-type violated struct {
+// constraintError is a constraint error with the fields that clients inspect.
+type constraintError struct {
 	error
 	namespace, table, column, constraint, detail string
 	message                                      string // PostgreSQL's, if it replaces that of the error
 }
 
-func (v *violated) Unwrap() error { return v.error }
+func (v *constraintError) Unwrap() error { return v.error }
 
 // violation adds the table, column or constraint name to a constraint error.
-func (e *executor) violation(err error, s *statement, args []storage.SQLValue) error {
+func (e *executor) violation(err error, stmt *statement, args []storage.SQLValue) error {
 	failure, ok := errors.AsType[*storage.SQLError](err)
 	if !ok || !strings.HasPrefix(string(failure.State), "23") || isDescribed(err, failure) {
 		return err
@@ -64,17 +64,17 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 
 	kind, what, ofSQLite := strings.Cut(failure.Message, " constraint failed: ")
 	switch {
-	case failure.Message == foreignKeyFailed && e.n.databaseIsPostgreSQL():
-		err = e.brokenReference(err, s, args)
-	case !ofSQLite && e.n.databaseIsPostgreSQL():
+	case failure.Message == foreignKeyFailed && e.session.databaseIsPostgreSQL():
+		err = e.brokenReference(err, stmt, args)
+	case !ofSQLite && e.session.databaseIsPostgreSQL():
 		err = withNames(err, failure.Message)
 	default:
-		err = e.describeViolation(err, kind, what, s, args)
+		err = e.describeViolation(err, kind, what, stmt, args)
 	}
 
-	if v, ok := err.(*violated); ok {
-		if ofSQLite && e.n.databaseIsPostgreSQL() {
-			v.reword(kind, s)
+	if v, ok := err.(*constraintError); ok {
+		if ofSQLite && e.session.databaseIsPostgreSQL() {
+			v.reword(kind, stmt)
 		}
 		v.namespace = cmp.Or(v.namespace, e.namespace)
 	}
@@ -82,29 +82,29 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 }
 
 // describeViolation interprets SQLite's message "KIND constraint failed: what".
-func (e *executor) describeViolation(err error, kind, what string, s *statement, args []storage.SQLValue) error {
+func (e *executor) describeViolation(err error, kind, what string, stmt *statement, args []storage.SQLValue) error {
 	table, _, ofColumns := strings.Cut(what, ".")
 	columns := strings.ReplaceAll(what, table+".", "")
 	switch enum, isEnum := strings.CutPrefix(what, schema.EnumMark); {
 	case kind == "CHECK" && isEnum:
 		return &storage.SQLError{State: "22P02", Message: "invalid input value for enum " + enum}
 	case kind == "CHECK":
-		return &violated{error: err, constraint: what}
+		return &constraintError{error: err, constraint: what}
 	case !ofColumns:
 		index := strings.Trim(strings.TrimPrefix(what, "index "), "'")
-		detail, _ := e.computedDuplicate(index, s, args) // on failure, still report the original error
-		return &violated{error: err, constraint: index, detail: detail}
+		detail, _ := e.computedDuplicate(index, stmt, args) // on failure, still report the original error
+		return &constraintError{error: err, constraint: index, detail: detail}
 	case kind == "NOT NULL":
-		return &violated{error: err, table: table, column: columns}
+		return &constraintError{error: err, table: table, column: columns}
 	}
 
-	return e.duplicate(err, table, strings.Split(columns, ", "), s, args)
+	return e.duplicate(err, table, strings.Split(columns, ", "), stmt, args)
 }
 
 // isDescribed reports whether RAISE, or a statement within a procedure, has supplied the fields of a
 // constraint error.
 func isDescribed(err error, e *storage.SQLError) bool {
-	_, nested := errors.AsType[*violated](err)
+	_, nested := errors.AsType[*constraintError](err)
 	return nested || e.Detail+e.Table+e.Column+e.Constraint != ""
 }
 
@@ -122,11 +122,11 @@ func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 	r := &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity,
 		Code: string(e.State), Message: withoutPrefixes(e.Message), Hint: withoutPrefixes(e.Hint), Detail: e.Detail,
 		TableName: e.Table, ColumnName: e.Column, ConstraintName: e.Constraint, Position: int32(e.Offset)}
-	if e == errShape { // JDBC, asyncpg, postgres.js and Rails detect it by the routine's name
+	if e == errResultTypeChanged { // JDBC, asyncpg, postgres.js and Rails detect it by the routine's name
 		r.Routine = "RevalidateCachedQuery"
 	}
 
-	if v, ok := errors.AsType[*violated](err); ok {
+	if v, ok := errors.AsType[*constraintError](err); ok {
 		r.SchemaName = v.namespace
 		r.TableName = v.table
 		r.ColumnName = v.column

@@ -26,7 +26,7 @@ type sink interface {
 // result is a [storage.SQLSink] that passes typed columns to a sink. It waits for the first row,
 // because in SQLite only a value may reveal a column's type.
 type result struct {
-	s      *statement
+	stmt   *statement
 	to     sink
 	names  []storage.SQLColumn
 	narrow []int // the columns to report as int4
@@ -35,13 +35,13 @@ type result struct {
 
 // Columns implements [storage.SQLSink].
 func (r *result) Columns(names []storage.SQLColumn) error {
-	r.names = visible(r.s.translation, names)
+	r.names = visible(r.stmt.translation, names)
 	return nil
 }
 
 // Row implements [storage.SQLSink].
 func (r *result) Row(row []storage.SQLValue) error {
-	row = visible(r.s.translation, row)
+	row = visible(r.stmt.translation, row)
 	if r.count++; r.count == 1 {
 		if err := r.begin(row); err != nil {
 			return err
@@ -59,13 +59,13 @@ func visible[T any](t *translation, row []T) []T {
 }
 
 func (r *result) begin(first []storage.SQLValue) error {
-	if r.s.prepared && len(r.s.columns) != len(r.names) {
-		return errShape
-	} else if r.s.prepared {
-		return r.to.begin(r.s.columns)
+	if r.stmt.prepared && len(r.stmt.columns) != len(r.names) {
+		return errResultTypeChanged
+	} else if r.stmt.prepared {
+		return r.to.begin(r.stmt.columns)
 	}
 
-	shape := r.s.shapeOf(r.names)
+	shape := r.stmt.shapeOf(r.names)
 	for i, v := range first {
 		if t := shape[i].Type; r.names[i].Declared == "" && t.Rigor != types.Strict && !t.Holds(v) {
 			shape[i].Type = types.Type{}
@@ -75,35 +75,35 @@ func (r *result) begin(first []storage.SQLValue) error {
 }
 
 // run runs a statement and returns its command tag.
-func (e *executor) run(s *statement, args []storage.SQLValue, to sink) (tag string, err error) {
-	if err := e.checkAborted(s); err != nil {
+func (e *executor) run(stmt *statement, args []storage.SQLValue, to sink) (tag string, err error) {
+	if err := e.checkAborted(stmt); err != nil {
 		return "", err
 	}
 
 	var memory database.Reservation
 	defer memory.Release()
 
-	if err := memory.Await(e.ctx, e.treeSize(s)); err != nil {
+	if err := memory.Await(e.ctx, e.treeSize(stmt)); err != nil {
 		return "", err
 	}
-	if !e.keys.concern(s) {
-		return e.retry(s, args, to)
+	if !e.keys.concern(stmt) {
+		return e.retry(stmt, args, to)
 	}
 
-	err = e.withKeys(s, func() (err error) {
-		tag, err = e.retry(s, args, to)
+	err = e.withKeys(stmt, func() (err error) {
+		tag, err = e.retry(stmt, args, to)
 		return err
 	})
 	return tag, err
 }
 
 // retry runs a statement, translating it again whenever the schema has changed in between.
-func (e *executor) retry(s *statement, args []storage.SQLValue, to sink) (tag string, err error) {
-	defer s.prune()
+func (e *executor) retry(stmt *statement, args []storage.SQLValue, to sink) (tag string, err error) {
+	defer stmt.prune()
 
-	for range attempts {
-		out := &result{s: s, to: to}
-		if tag, err = e.attempt(s, args, out); err == nil {
+	for range maxAttempts {
+		out := &result{stmt: stmt, to: to}
+		if tag, err = e.attempt(stmt, args, out); err == nil {
 			if out.count == 0 && out.names != nil {
 				err = out.begin(nil)
 			}
@@ -111,7 +111,7 @@ func (e *executor) retry(s *statement, args []storage.SQLValue, to sink) (tag st
 		}
 
 		if database.StateOf(err) != database.StateStale {
-			return "", e.violation(toCharOffset(err, s.Source), s, args)
+			return "", e.violation(toCharOffset(err, stmt.Source), stmt, args)
 		}
 		e.schema = nil
 	}
@@ -122,99 +122,99 @@ func (e *executor) retry(s *statement, args []storage.SQLValue, to sink) (tag st
 
 var errStale = &storage.SQLError{State: database.StateStale}
 
-func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (string, error) {
-	if err := e.renew(s); err != nil {
+func (e *executor) attempt(stmt *statement, args []storage.SQLValue, out *result) (string, error) {
+	if err := e.ensureTranslated(stmt); err != nil {
 		return "", err
 	}
-	if s.onPath && e.outdated() {
+	if stmt.onPath && e.refreshSchema() {
 		return "", errStale
 	}
-	if err := e.checkAccess(s); err != nil {
+	if err := e.checkAccess(stmt); err != nil {
 		return "", err
 	}
 
-	if s.dialect == pgsql.SQLite && e.schema.IsPostgreSQL() {
-		if err := pgddl.CheckImported(e.schema, s.Text, args, e.n.server.hasLevel); err != nil {
+	if stmt.dialect == pgsql.SQLite && e.schema.IsPostgreSQL() {
+		if err := pgddl.CheckImported(e.schema, stmt.Text, args, e.session.server.hasLevel); err != nil {
 			return "", err
 		}
 	}
 
-	args, err := s.fit(args, e.Zone())
-	switch d := s.definition(); {
-	case err != nil && e.outdated(), s.schema.Filled(s.Tables):
+	args, err := stmt.fit(args, e.Zone())
+	switch d := stmt.definition(); {
+	case err != nil && e.refreshSchema(), stmt.schema.Filled(stmt.Tables):
 		return "", errStale
 	case err != nil:
 		return "", err
-	case s.Call != nil:
-		return e.callRoutine(s, args, out)
+	case stmt.Call != nil:
+		return e.callRoutine(stmt, args, out)
 	case d != nil && d.Verb == "DO" && d.Routine:
-		return d.Verb, e.doBlock(s.tree)
+		return d.Verb, e.doBlock(stmt.tree)
 	case d != nil:
-		return e.migrate(s.tree, args)
-	case s.Analyzes != "":
-		return e.explainAnalyze(s, args, out)
-	case s.System:
-		if e.n.sql.Status() == database.TxIdle {
+		return e.migrate(stmt.tree, args)
+	case stmt.Analyzes != "":
+		return e.explainAnalyze(stmt, args, out)
+	case stmt.System:
+		if e.session.sql.Status() == database.TxIdle {
 			e.tx.context.Began = time.Now().UnixMicro()
 		}
-		err := e.askCatalog(s.translation, args, out.Columns, out.Row)
+		err := e.queryCatalog(stmt.translation, args, out.Columns, out.Row)
 		return "SELECT " + strconv.FormatInt(out.count, 10), err
 	}
-	return e.runOnDatabase(s, args, out)
+	return e.runOnDatabase(stmt, args, out)
 }
 
-func (e *executor) runOnDatabase(s *statement, args []storage.SQLValue, out *result) (string, error) {
-	if _, copies := out.to.(*copySink); !s.prepared && !copies { // COPY FROM reads 64 bits
-		out.narrow = narrowColumns(s.Columns, false)
+func (e *executor) runOnDatabase(stmt *statement, args []storage.SQLValue, out *result) (string, error) {
+	if _, copies := out.to.(*copySink); !stmt.prepared && !copies { // COPY FROM reads 64 bits
+		out.narrow = narrowColumns(stmt.Columns, false)
 	}
-	if s.Warning != "" {
-		e.n.notice("01000", s.Warning)
+	if stmt.Warning != "" {
+		e.session.notice("01000", stmt.Warning)
 	}
 
-	done, err := e.execWithFollowing(e.request(s, args), out)
+	done, err := e.execWithFollowing(e.request(stmt, args), out)
 	if err != nil && done.Kind.Transaction != "" && database.StateOf(err) == "25P01" {
-		e.n.notice("25P01", "there is no transaction in progress")
+		e.session.notice("25P01", "there is no transaction in progress")
 		err = nil
 	}
 	if err == nil && done.Kind.Transaction == "BEGIN" {
-		err = e.n.setAccess(s.Tokens(), true)
+		err = e.session.setAccess(stmt.Tokens(), true)
 	}
 
-	tag := s.tag(done)
-	e.noteDrawn(s, tag, done)
-	return tag, s.traced(err)
+	tag := stmt.tag(done)
+	e.noteDrawn(stmt, tag, done)
+	return tag, stmt.withClientOffset(err)
 }
 
 // request builds the storage request for a translated statement.
-func (e *executor) request(s *statement, args []storage.SQLValue) storage.SQLStatement {
-	in := storage.SQLStatement{SQL: s.SQL, Args: append(args, s.keys...), Alone: true, Continues: s.continues}
+func (e *executor) request(stmt *statement, args []storage.SQLValue) storage.SQLStatement {
+	in := storage.SQLStatement{SQL: stmt.SQL, Args: append(args, stmt.keys...), Alone: true, Continues: stmt.continues}
 	switch {
-	case !e.n.databaseIsPostgreSQL() && s.beginsWriting():
-		in.Lock, in.Patience = true, e.n.timeLimit(false)
-	case s.tree == nil:
-	case s.tree.NoWait && e.locksAtAllLevels(): // it still waits for its tables
+	case !e.session.databaseIsPostgreSQL() && stmt.beginsWriting():
+		in.Lock, in.Patience = true, e.session.lockTimeout(false)
+	case stmt.tree == nil:
+	case stmt.tree.NoWait && e.locksAtAllLevels(): // it still waits for its tables
 		in.Lock = true
 		in.Locking = sqlfunc.NoWait
-	case s.tree.Locks:
-		in.Lock, in.Patience = true, e.n.timeLimit(s.tree.NoWait)
+	case stmt.tree.Locks:
+		in.Lock, in.Patience = true, e.session.lockTimeout(stmt.tree.NoWait)
 	}
 
-	if s.schema != nil {
-		in.Schema = &s.schema.Version
+	if stmt.schema != nil {
+		in.Schema = &stmt.schema.Version
 	}
 
-	in.Appends = s.Verb == "INSERT" && e.n.sql.Status() == database.TxOpen && (!e.locksRows() || e.tx.validated) &&
-		s.appends()
+	in.Appends = stmt.Verb == "INSERT" && e.session.sql.Status() == database.TxOpen && (!e.locksRows() || e.tx.validated) &&
+		stmt.appends()
 	return in
 }
 
 // fit converts parameters to the current types of their target columns.
-func (s *statement) fit(
+func (stmt *statement) fit(
 	args []storage.SQLValue, zone *time.Location,
 ) (fitted []storage.SQLValue, err error) {
 	fitted = slices.Clone(args)
-	for i := 0; err == nil && i < min(len(args), len(s.Params)); i++ {
-		if now, described := &s.Params[i], &s.params[i]; now.Known() && (now.OID != described.OID || now.Descriptor() != described.Descriptor()) {
+	for i := 0; err == nil && i < min(len(args), len(stmt.Params)); i++ {
+		if now, described := &stmt.Params[i], &stmt.params[i]; now.Known() && (now.OID != described.OID || now.Descriptor() != described.Descriptor()) {
 			fitted[i], err = types.Assign(args[i], described.In(zone), now.In(zone))
 		} else if now.Sized {
 			fitted[i], err = now.Fit(args[i])
@@ -225,7 +225,7 @@ func (s *statement) fit(
 
 // exec runs a statement that is already in SQLite's dialect.
 func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQLOutcome, error) {
-	done, _, err := e.n.sql.Run(e.ctx, e.inTransaction(in), to)
+	done, _, err := e.session.sql.Run(e.ctx, e.inTransaction(in), to)
 	if err != nil && e.tx.context.Autocommit && database.StateOf(err) == sqlfunc.StateNeedsBlock {
 		return e.execInBlock(in, to)
 	}
@@ -235,9 +235,9 @@ func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQ
 	}
 
 	e.applyReport(done.Report)
-	e.n.raiseNotices(done.Report, err)
+	e.session.raiseNotices(done.Report, err)
 	e.keys.note(done.Kind, err)
-	err = cmp.Or(err, e.n.follow(in.SQL, done, err))
+	err = cmp.Or(err, e.session.follow(in.SQL, done, err))
 	e.history.note(in, done.Kind)
 	e.temporary.written = e.temporary.written || !done.Kind.ReadOnly
 
@@ -245,13 +245,13 @@ func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQ
 		e.procedure.extend()
 	}
 	if done.Warning != "" {
-		e.n.notice("01000", done.Warning)
+		e.session.notice("01000", done.Warning)
 	}
 
 	// After a rollback, a different schema may reuse the same version number.
 	ends := done.Kind.Transaction != "" || done.Kind.Savepoint == "ROLLBACK"
 	if done.Kind.Needs == database.PrivilegeOwn || e.migrated && ends {
-		e.schema, e.migrated = nil, e.n.sql.Status() != database.TxIdle
+		e.schema, e.migrated = nil, e.session.sql.Status() != database.TxIdle
 	}
 	return done, err
 }
@@ -273,7 +273,7 @@ func (e *executor) do(sql string, args ...storage.SQLValue) error {
 // end finishes an implicit transaction: it commits if err is nil, and otherwise rolls back.
 func (e *executor) end(err error) error {
 	switch {
-	case e.n.sql.Status() == database.TxIdle:
+	case e.session.sql.Status() == database.TxIdle:
 		return err
 	case err != nil:
 		return cmp.Or(err, e.do("ROLLBACK"))
@@ -282,15 +282,15 @@ func (e *executor) end(err error) error {
 }
 
 // tag returns the statement's command tag for CommandComplete.
-func (s *statement) tag(done storage.SQLOutcome) string {
-	verb := s.Verb
-	if s.tree != nil {
-		if change, ok := s.tree.Root.(*syntax.Change); ok {
+func (stmt *statement) tag(done storage.SQLOutcome) string {
+	verb := stmt.Verb
+	if stmt.tree != nil {
+		if change, ok := stmt.tree.Root.(*syntax.Change); ok {
 			verb = change.Verb
 		}
 	}
 
-	if s.Explains {
+	if stmt.Explains {
 		return verb
 	}
 
@@ -302,7 +302,7 @@ func (s *statement) tag(done storage.SQLOutcome) string {
 	case "SELECT", "VALUES", "TABLE", "WITH", "(", "PRAGMA", "EXPLAIN":
 		return "SELECT " + strconv.FormatInt(done.Rows, 10)
 	case "CREATE", "DROP", "ALTER":
-		for t := range syntax.Scan(s.Text) {
+		for t := range syntax.Scan(stmt.Text) {
 			if t.Is("TABLE") || t.Is("INDEX") || t.Is("VIEW") || t.Is("TRIGGER") {
 				return verb + " " + strings.ToUpper(t.Text)
 			}

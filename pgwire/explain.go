@@ -21,9 +21,9 @@ func (c *rowCounter) row([]storage.SQLValue) error {
 
 // explainAnalyze runs a query, and returns its plan with the number of its rows and its duration. It
 // refuses writes, because sessions and the console take every EXPLAIN for read-only.
-func (e *executor) explainAnalyze(s *statement, args []storage.SQLValue, out *result) (string, error) {
-	query := e.n.newStatement(s.Analyzes)
-	query.given = s.Params
+func (e *executor) explainAnalyze(stmt *statement, args []storage.SQLValue, out *result) (string, error) {
+	query := e.session.newStatement(stmt.Analyzes)
+	query.declaredParams = stmt.Params
 	if err := e.prepare(query); err != nil {
 		return "", err
 	} else if !query.reads {
@@ -37,7 +37,7 @@ func (e *executor) explainAnalyze(s *statement, args []storage.SQLValue, out *re
 	}
 
 	elapsed := time.Since(start)
-	tag, err := e.runOnDatabase(s, args, out)
+	tag, err := e.runOnDatabase(stmt, args, out)
 	if err == nil {
 		err = out.Row([]storage.SQLValue{fmt.Sprint("Rows: ", rows.count)})
 	}

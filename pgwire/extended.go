@@ -16,11 +16,11 @@ import (
 
 // portal is a statement with bound parameters (Bind), and its remaining rows.
 type portal struct {
-	s       *statement
+	stmt    *statement
 	args    []storage.SQLValue
 	columns []bind.Column
 	formats []int16
-	rows    *held // rows beyond Execute's limit
+	rows    *heldRows // rows beyond Execute's limit
 	tag     string
 	started bool
 }
@@ -31,21 +31,21 @@ func tooMany(what string) error {
 }
 
 // parse answers Parse.
-func (n *session) parse(ctx context.Context, m *pgproto3.Parse) error {
-	s, err := n.statementOf(ctx, m)
+func (s *session) parse(ctx context.Context, m *pgproto3.Parse) error {
+	stmt, err := s.statementOf(ctx, m)
 	if err == nil {
-		err = n.prepare(ctx, m.Name, s)
+		err = s.prepare(ctx, m.Name, stmt)
 	}
 	if err == nil {
-		n.send(&pgproto3.ParseComplete{})
+		s.send(&pgproto3.ParseComplete{})
 	}
 	return err
 }
 
 // statementOf returns the statement of a Parse, not yet prepared.
-func (n *session) statementOf(ctx context.Context, m *pgproto3.Parse) (*statement, error) {
-	s, rest := n.nextStatement(m.Query)
-	if n.hasStatement(rest) {
+func (s *session) statementOf(ctx context.Context, m *pgproto3.Parse) (*statement, error) {
+	stmt, rest := s.nextStatement(m.Query)
+	if s.hasStatement(rest) {
 		return nil, errSeveral
 	}
 
@@ -53,181 +53,181 @@ func (n *session) statementOf(ctx context.Context, m *pgproto3.Parse) (*statemen
 		if oid == pgtype.UnknownOID {
 			oid = 0
 		}
-		t, err := n.in(ctx).declaredType(oid)
+		t, err := s.executorFor(ctx).declaredType(oid)
 		if err != nil {
 			return nil, err
 		}
-		s.given = append(s.given, t)
+		stmt.declaredParams = append(stmt.declaredParams, t)
 	}
-	return s, nil
+	return stmt, nil
 }
 
 // prepare prepares a statement and stores it under name.
-func (n *session) prepare(ctx context.Context, name string, s *statement) (err error) {
+func (s *session) prepare(ctx context.Context, name string, stmt *statement) (err error) {
 	switch {
-	case len(n.statements) >= MaxPrepared:
+	case len(s.statements) >= MaxPrepared:
 		return tooMany("prepared statements")
-	case name != "" && n.statements[name] != nil:
+	case name != "" && s.statements[name] != nil:
 		return pgsql.Errorf("42P05", "prepared statement %q already exists", name)
 	}
 
-	if s, err = n.expand(s); err == nil && !s.isCommand() {
-		if err = n.in(ctx).prepare(s); err == nil {
-			s.narrow(name != "")
+	if stmt, err = s.expand(stmt); err == nil && !stmt.isCommand() {
+		if err = s.executorFor(ctx).prepare(stmt); err == nil {
+			stmt.narrow(name != "")
 		}
 	}
 	if err == nil {
-		n.statements[name] = s
+		s.statements[name] = stmt
 	}
 	return err
 }
 
-func (n *session) statement(name string) (*statement, error) {
-	if s := n.statements[name]; s != nil {
-		return s, nil
+func (s *session) statement(name string) (*statement, error) {
+	if stmt := s.statements[name]; stmt != nil {
+		return stmt, nil
 	}
 	return nil, pgsql.Errorf("26000", "prepared statement %q does not exist", name)
 }
 
-func (n *session) portal(name string) (*portal, error) {
-	if p := n.portals[name]; p != nil {
+func (s *session) portal(name string) (*portal, error) {
+	if p := s.portals[name]; p != nil {
 		return p, nil
 	}
 	return nil, pgsql.Errorf("34000", "portal %q does not exist", name)
 }
 
 // bind gives a statement its parameters (Bind).
-func (n *session) bind(m *pgproto3.Bind) error {
-	s, err := n.statement(m.PreparedStatement)
+func (s *session) bind(m *pgproto3.Bind) error {
+	stmt, err := s.statement(m.PreparedStatement)
 	if err != nil {
 		return err
 	}
-	if len(n.portals) >= MaxPrepared {
+	if len(s.portals) >= MaxPrepared {
 		return tooMany("portals")
 	}
 
-	p, err := n.newPortal(s, m)
+	p, err := s.newPortal(stmt, m)
 	if err == nil {
-		n.openPortal(m.DestinationPortal, p)
+		s.openPortal(m.DestinationPortal, p)
 	}
 	return err
 }
 
-func (n *session) newPortal(s *statement, m *pgproto3.Bind) (p *portal, err error) {
-	p = &portal{s: s, columns: s.columns, formats: slices.Clone(m.ResultFormatCodes)}
-	p.args = make([]storage.SQLValue, min(len(m.Parameters), len(s.params)))
+func (s *session) newPortal(stmt *statement, m *pgproto3.Bind) (p *portal, err error) {
+	p = &portal{stmt: stmt, columns: stmt.columns, formats: slices.Clone(m.ResultFormatCodes)}
+	p.args = make([]storage.SQLValue, min(len(m.Parameters), len(stmt.params)))
 	for i := range p.args {
 		format := formatOf(m.ParameterFormatCodes, i)
-		if p.args[i], err = n.decodeParam(m.Parameters[i], s.params[i], format); err != nil {
+		if p.args[i], err = s.decodeParam(m.Parameters[i], stmt.params[i], format); err != nil {
 			return nil, err
 		}
 	}
 	return p, nil
 }
 
-func (n *session) openPortal(name string, p *portal) {
-	n.closePortal(name)
-	n.portals[name] = p
-	n.confirmBind()
-	n.bound = true
+func (s *session) openPortal(name string, p *portal) {
+	s.closePortal(name)
+	s.portals[name] = p
+	s.confirmBind()
+	s.owesBindComplete = true
 }
 
-func (n *session) closePortal(name string) {
-	if p := n.portals[name]; p != nil {
+func (s *session) closePortal(name string) {
+	if p := s.portals[name]; p != nil {
 		p.rows.Close()
-		delete(n.portals, name)
+		delete(s.portals, name)
 	}
 }
 
-func (n *session) closePortals() {
-	for name := range n.portals {
-		n.closePortal(name)
+func (s *session) closePortals() {
+	for name := range s.portals {
+		s.closePortal(name)
 	}
 }
 
 // describe answers Describe with the parameters and columns of a statement or portal.
-func (n *session) describe(ctx context.Context, m *pgproto3.Describe) error {
+func (s *session) describe(ctx context.Context, m *pgproto3.Describe) error {
 	if m.ObjectType == 'P' {
-		return n.describePortal(ctx, m.Name)
+		return s.describePortal(ctx, m.Name)
 	}
 
-	s, err := n.statement(m.Name)
-	if err == nil && s.isCommand() {
-		s.columns = n.columns(s)
+	stmt, err := s.statement(m.Name)
+	if err == nil && stmt.isCommand() {
+		stmt.columns = s.columns(stmt)
 	}
 
 	if err != nil {
 		return err
 	}
 
-	oids := make([]uint32, len(s.params))
-	for i, t := range s.params {
+	oids := make([]uint32, len(stmt.params))
+	for i, t := range stmt.params {
 		oids[i] = clientOID(t)
 	}
 
-	n.send(&pgproto3.ParameterDescription{ParameterOIDs: oids})
-	n.send(description(s.columns, nil))
+	s.send(&pgproto3.ParameterDescription{ParameterOIDs: oids})
+	s.send(description(stmt.columns, nil))
 	return nil
 }
 
-func (n *session) describePortal(ctx context.Context, name string) error {
-	p, err := n.portal(name)
-	switch c := n.cursors[name]; {
+func (s *session) describePortal(ctx context.Context, name string) error {
+	p, err := s.portal(name)
+	switch c := s.cursors[name]; {
 	case p == nil && c != nil: // a cursor is a portal
 		p = &portal{columns: c.columns}
 		err = nil
 	case p == nil:
-	case p.s.isCommand():
-		p.columns = n.columns(p.s)
-	case p.s.guessed:
-		p.columns = typed(p.s.shape, n.sql.Peek(ctx, p.s.SQL, p.args))
-		for i, told := range p.s.columns {
-			if told.Width != nil {
-				p.columns[i] = told
+	case p.stmt.isCommand():
+		p.columns = s.columns(p.stmt)
+	case p.stmt.guessed:
+		p.columns = typed(p.stmt.shape, s.sql.Peek(ctx, p.stmt.SQL, p.args))
+		for i, described := range p.stmt.columns {
+			if described.Width != nil {
+				p.columns[i] = described
 			}
 		}
 	}
 
 	if err == nil {
-		n.send(description(p.columns, p.formats))
+		s.send(description(p.columns, p.formats))
 	}
 	return err
 }
 
 // execute runs or resumes a portal (Execute). next is the message after m if that has been read, or else nil.
-func (n *session) execute(ctx context.Context, m *pgproto3.Execute, next pgproto3.FrontendMessage) error {
-	p, err := n.portal(m.Portal)
+func (s *session) execute(ctx context.Context, m *pgproto3.Execute, next pgproto3.FrontendMessage) error {
+	p, err := s.portal(m.Portal)
 	if err != nil {
 		return err
 	}
 
-	out := &stream{n: n, columns: p.columns, formats: p.formats, quiet: true}
+	out := &stream{session: s, columns: p.columns, formats: p.formats, quiet: true}
 	switch {
-	case p.s.Verb == "":
-		n.send(&pgproto3.EmptyQueryResponse{})
+	case p.stmt.Verb == "":
+		s.send(&pgproto3.EmptyQueryResponse{})
 		return nil
 	case p.started:
 		err = p.resume(out, int64(m.MaxRows))
 	default:
 		p.started = true
 		if m.MaxRows > 0 {
-			p.rows = n.newHeld()
-			out.most = int64(m.MaxRows)
-			out.keep = p.rows
+			p.rows = s.newHeldRows()
+			out.maxRows = int64(m.MaxRows)
+			out.overflow = p.rows
 		}
-		if n.outside != nil { // a pipeline may have ended the transaction of these settings
-			n.settle()
+		if s.outerSettings != nil { // a pipeline may have ended the transaction of these settings
+			s.cleanUpTransaction()
 		}
 
-		n.in(ctx).lookAtPipeline(p.s, next)
-		p.tag, err = n.run(ctx, p.s, p.args, out)
+		s.executorFor(ctx).lookAtPipeline(p.stmt, next)
+		p.tag, err = s.run(ctx, p.stmt, p.args, out)
 		p.columns = out.columns
 	}
 
 	if err == nil && p.suspended() {
-		n.send(&pgproto3.PortalSuspended{})
+		s.send(&pgproto3.PortalSuspended{})
 	} else if err == nil {
-		n.complete(p.tag)
+		s.complete(p.tag)
 	}
 	return err
 }

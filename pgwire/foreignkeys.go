@@ -15,7 +15,7 @@ import (
 type foreignKeys struct {
 	off     bool
 	rebuilt bool // they were off at some point, so DROP TABLE does not cascade
-	told    bool // off and rebuilt have been applied to the open transaction
+	applied bool // off and rebuilt have been applied to the open transaction
 	// orphans names a table whose rows refer to a table that an autocommit statement dropped. That
 	// statement's transaction stays open until the rebuild replaces the table.
 	orphans string
@@ -24,7 +24,7 @@ type foreignKeys struct {
 // note records what a statement has done.
 func (k *foreignKeys) note(kind database.StatementKind, err error) {
 	if kind.Transaction != "" {
-		k.told = false
+		k.applied = false
 		k.orphans = ""
 	} else if err == nil && kind.ForeignKeys != "" && !kind.Explain {
 		k.off = kind.ForeignKeys == "OFF"
@@ -38,28 +38,28 @@ var (
 )
 
 // concern reports whether a statement sets the pragma or depends on it.
-func (k *foreignKeys) concern(s *statement) bool {
-	if s.Verb == "PRAGMA" {
-		return strings.Contains(strings.ToLower(s.Text), "foreign_keys")
+func (k *foreignKeys) concern(stmt *statement) bool {
+	if stmt.Verb == "PRAGMA" {
+		return strings.Contains(strings.ToLower(stmt.Text), "foreign_keys")
 	}
-	return k.rebuilt && !transactionVerbs.Has(s.Verb) &&
-		(k.off && !keylessVerbs.Has(s.Verb) || k.orphans != "" || rebuildVerbs.Has(s.Verb))
+	return k.rebuilt && !transactionVerbs.Has(stmt.Verb) &&
+		(k.off && !keylessVerbs.Has(stmt.Verb) || k.orphans != "" || rebuildVerbs.Has(stmt.Verb))
 }
 
 // ForeignKeysOff tells package ddl that a table may be dropped to be replaced.
 func (m *migration) ForeignKeysOff() bool { return m.keys.rebuilt }
 
 // withKeys runs a statement in a transaction that has the session's setting.
-func (e *executor) withKeys(s *statement, run func() error) error {
+func (e *executor) withKeys(stmt *statement, run func() error) error {
 	own := e.keys.orphans != ""
-	if e.n.sql.Status() == database.TxIdle {
+	if e.session.sql.Status() == database.TxIdle {
 		if err := e.do("BEGIN"); err != nil {
 			return err
 		}
 		own = true
 	}
 
-	err := e.tellKeys()
+	err := e.applyForeignKeys()
 	if err == nil {
 		err = run()
 	}
@@ -68,21 +68,21 @@ func (e *executor) withKeys(s *statement, run func() error) error {
 		return err
 	}
 
-	if err == nil && s.Verb != "ALTER" && s.Verb != "PRAGMA" {
-		if err = e.findOrphans(s); err == nil && e.keys.orphans != "" {
+	if err == nil && stmt.Verb != "ALTER" && stmt.Verb != "PRAGMA" {
+		if err = e.findOrphans(stmt); err == nil && e.keys.orphans != "" {
 			return nil
 		}
 	}
 
 	waited := e.keys.orphans != ""
 	if err = e.end(err); err != nil && waited {
-		e.n.notice("01000", "DROP TABLE and the statements since are rolled back")
+		e.session.notice("01000", "DROP TABLE and the statements since are rolled back")
 	}
 	return err
 }
 
-func (e *executor) tellKeys() error {
-	if e.keys.told || !e.keys.rebuilt {
+func (e *executor) applyForeignKeys() error {
+	if e.keys.applied || !e.keys.rebuilt {
 		return nil
 	}
 
@@ -92,20 +92,20 @@ func (e *executor) tellKeys() error {
 		err = e.do("PRAGMA foreign_keys=ON")
 	}
 
-	e.keys.off, e.keys.told = off, err == nil
+	e.keys.off, e.keys.applied = off, err == nil
 	return err
 }
 
-// orphaned finds a table with violations that is either named, or refers to a missing table.
-const orphaned = `SELECT t.name, k."table" FROM sqlite_schema t, pragma_foreign_key_list(t.name) k
+// selectOrphans finds a table with violations that is either named, or refers to a missing table.
+const selectOrphans = `SELECT t.name, k."table" FROM sqlite_schema t, pragma_foreign_key_list(t.name) k
 	WHERE t.type = 'table' AND CASE
 		WHEN t.name = ? OR k."table" COLLATE NOCASE NOT IN (SELECT name FROM sqlite_schema)
 		THEN EXISTS (SELECT 1 FROM pragma_foreign_key_check(t.name)) END LIMIT 1`
 
 // findOrphans updates [foreignKeys.orphans], and tells the client when a transaction stays open.
-func (e *executor) findOrphans(s *statement) error {
+func (e *executor) findOrphans(stmt *statement) error {
 	before := e.keys.orphans
-	if s.Verb != "DROP" && before == "" {
+	if stmt.Verb != "DROP" && before == "" {
 		return nil
 	}
 
@@ -114,8 +114,8 @@ func (e *executor) findOrphans(s *statement) error {
 		name = before
 	}
 
-	rows, err := e.n.sql.Inspect(e.ctx,
-		storage.SQLStatement{SQL: orphaned, Args: []storage.SQLValue{name}})
+	rows, err := e.session.sql.Inspect(e.ctx,
+		storage.SQLStatement{SQL: selectOrphans, Args: []storage.SQLValue{name}})
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (e *executor) findOrphans(s *statement) error {
 		e.keys.orphans = types.String(rows[0][0])
 	}
 	if before == "" && e.keys.orphans != "" {
-		e.n.notice("01000", fmt.Sprintf("rows of table %q refer to %q, so DROP TABLE is not "+
+		e.session.notice("01000", fmt.Sprintf("rows of table %q refer to %q, so DROP TABLE is not "+
 			"committed until another table takes that name", rows[0][0], rows[0][1]))
 	}
 	return nil

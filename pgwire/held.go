@@ -26,25 +26,25 @@ const (
 	heldMemory = 64 << 10
 )
 
-// held buffers rows until the client fetches them. Their statement has finished, so a slow client
+// heldRows buffers rows until the client fetches them. Their statement has finished, so a slow client
 // holds neither a transaction nor much memory.
-type held struct {
-	dir     string
-	all     *atomic.Int64 // the account's total, in bytes
-	claim   spill.Claim   // of the file
-	octets  int64
-	rows    int64
-	memory  []byte
-	file    crypt.File // unlinked; nil if all rows are in memory
-	in      *bufio.Reader
-	scratch []byte
+type heldRows struct {
+	dir          string
+	accountBytes *atomic.Int64 // the account's total, in bytes
+	claim        spill.Claim   // of the file
+	size         int64
+	rows         int64
+	memory       []byte
+	file         crypt.File // unlinked; nil if all rows are in memory
+	in           *bufio.Reader
+	scratch      []byte
 }
 
-func (n *session) newHeld() *held {
-	cfg := &n.server.cfg
-	account := n.identity.AccountID
-	total, _ := n.server.held.LoadOrStore(account, new(atomic.Int64))
-	return &held{dir: cfg.SpoolDir, all: total.(*atomic.Int64), claim: spill.Claim{Disk: cfg.Disk, Account: account}}
+func (s *session) newHeldRows() *heldRows {
+	cfg := &s.server.cfg
+	account := s.identity.AccountID
+	total, _ := s.server.heldBytes.LoadOrStore(account, new(atomic.Int64))
+	return &heldRows{dir: cfg.SpoolDir, accountBytes: total.(*atomic.Int64), claim: spill.Claim{Disk: cfg.Disk, Account: account}}
 }
 
 // cannotHold returns the error for rows that get no disk space. The cause may name a path, so the client
@@ -56,7 +56,7 @@ func cannotHold(cause error) error {
 }
 
 // put appends a row. It must not be called after take.
-func (h *held) put(row []storage.SQLValue) error {
+func (h *heldRows) put(row []storage.SQLValue) error {
 	size := 0
 	for _, v := range row {
 		size += types.Type{}.FormatSize(v)
@@ -89,16 +89,16 @@ func (h *held) put(row []storage.SQLValue) error {
 		h.scratch = b
 	}
 
-	h.octets += int64(len(b))
+	h.size += int64(len(b))
 	h.rows++
-	if h.all.Add(int64(len(b))) > MaxHeld {
+	if h.accountBytes.Add(int64(len(b))) > MaxHeld {
 		return cannotHold(nil)
 	}
 	if len(h.memory)+len(b) < heldMemory {
 		h.memory = append(h.memory, b...)
 		return nil
 	}
-	if err := h.claim.Extend(h.octets); err != nil {
+	if err := h.claim.Extend(h.size); err != nil {
 		return cannotHold(err)
 	}
 
@@ -119,7 +119,7 @@ func (h *held) put(row []storage.SQLValue) error {
 }
 
 // take reads the next row into row. It returns io.EOF after the last.
-func (h *held) take(row []storage.SQLValue) error {
+func (h *heldRows) take(row []storage.SQLValue) error {
 	if h.rows == 0 {
 		return io.EOF
 	}
@@ -149,7 +149,7 @@ func (h *held) take(row []storage.SQLValue) error {
 	return nil
 }
 
-func (h *held) value() (storage.SQLValue, error) {
+func (h *heldRows) value() (storage.SQLValue, error) {
 	kind, err := h.in.ReadByte()
 	if err != nil {
 		return nil, err
@@ -179,14 +179,14 @@ func (h *held) value() (storage.SQLValue, error) {
 }
 
 // Close discards the rows. It may be called more than once.
-func (h *held) Close() {
+func (h *heldRows) Close() {
 	if h == nil {
 		return
 	}
 
-	h.all.Add(-h.octets)
+	h.accountBytes.Add(-h.size)
 	h.claim.Release()
-	h.octets = 0
+	h.size = 0
 	h.rows = 0
 	h.memory = nil
 

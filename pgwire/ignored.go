@@ -26,7 +26,7 @@ var (
 )
 
 // checkIgnored refuses, or warns about, a significant setting that has no effect here.
-func (n *session) checkIgnored(name, value string) error {
+func (s *session) checkIgnored(name, value string) error {
 	why := ""
 	switch name {
 	case "session_replication_role":
@@ -35,7 +35,7 @@ func (n *session) checkIgnored(name, value string) error {
 				"triggers always fire; PRAGMA foreign_keys=OFF stops the actions of foreign keys")
 		}
 	case "role", "session_authorization":
-		if !ownRoles.Has(value) && !strings.EqualFold(value, n.identity.Address) {
+		if !ownRoles.Has(value) && !strings.EqualFold(value, s.identity.Address) {
 			why = "the session keeps the privileges of its login"
 		}
 	case "search_path":
@@ -52,13 +52,13 @@ func (n *session) checkIgnored(name, value string) error {
 			why = "intervals are printed in the styles postgres and iso_8601"
 		}
 	case "standard_conforming_strings":
-		if !truths.Has(value) && !strings.EqualFold(value, "default") {
+		if !trueWords.Has(value) && !strings.EqualFold(value, "default") {
 			why = "a backslash is an escape only in E'…'"
 		}
 	}
 
 	if why != "" {
-		n.notice("01000", fmt.Sprintf("%s = %.60q is ignored: %s", name, value, why))
+		s.notice("01000", fmt.Sprintf("%s = %.60q is ignored: %s", name, value, why))
 	}
 	return nil
 }

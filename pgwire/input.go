@@ -10,22 +10,22 @@ import (
 )
 
 // openBackend starts to read messages from the session's connection.
-func (n *session) openBackend() {
-	n.input = &input{conn: n.conn, buffer: bufio.NewReaderSize(arrivals{n}, inputBytes)}
-	n.back = pgproto3.NewBackend(n.input, n.conn)
-	n.back.SetMaxBodyLen(maxLoginMessage)
+func (s *session) openBackend() {
+	s.input = &input{conn: s.conn, buffer: bufio.NewReaderSize(arrivals{s}, inputBytes)}
+	s.backend = pgproto3.NewBackend(s.input, s.conn)
+	s.backend.SetMaxBodyLen(maxLoginMessage)
 }
 
 // arrivals reads a session's connection, and numbers what arrives; see [database.Statement.Arrival].
-type arrivals struct{ n *session }
+type arrivals struct{ session *session }
 
 func (a arrivals) Read(p []byte) (int, error) {
-	defer a.n.arrival.Add(1) // afterwards: during COPY, another goroutine may catch up while this one waits
-	return a.n.conn.Read(p)
+	defer a.session.arrival.Add(1) // afterwards: during COPY, another goroutine may catch up while this one waits
+	return a.session.conn.Read(p)
 }
 
 // expireArrival makes the next read catch up, as if it had only just arrived.
-func (n *session) expireArrival() { n.arrival.Add(1) }
+func (s *session) expireArrival() { s.arrival.Add(1) }
 
 const (
 	inputBytes  = 16 << 10 // a TLS record

@@ -13,8 +13,8 @@ func TestPipelineInPieces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, client := net.Pipe()
 		defer server.Close()
-		n := &session{conn: server}
-		n.openBackend()
+		s := &session{conn: server}
+		s.openBackend()
 
 		execute, _ := (&pgproto3.Execute{Portal: "p"}).Encode(nil)
 		go func() {
@@ -22,13 +22,13 @@ func TestPipelineInPieces(t *testing.T) {
 				client.Write(piece)
 			}
 		}()
-		if got := len(n.input.arrived()); got != 3 {
+		if got := len(s.input.arrived()); got != 3 {
 			t.Errorf("%d messages have arrived, want 3", got)
 		}
 
 		go client.Write(execute[7:])
 		for i := range 4 {
-			got, err := n.back.Receive()
+			got, err := s.backend.Receive()
 			if m, ok := got.(*pgproto3.Execute); !ok || m.Portal != "p" {
 				t.Fatalf("message %d is %v (%v), want the Execute of p", i, got, err)
 			}
@@ -41,15 +41,15 @@ func TestInputIsNumberedWhenItArrives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, client := net.Pipe()
 		defer server.Close()
-		n := &session{conn: server}
+		s := &session{conn: server}
 
-		go arrivals{n}.Read(make([]byte, 1))
+		go arrivals{s}.Read(make([]byte, 1))
 		synctest.Wait()
-		waiting := n.arrival.Load()
+		waiting := s.arrival.Load()
 
 		client.Write([]byte{0})
 		synctest.Wait()
-		if got := n.arrival.Load(); got <= waiting {
+		if got := s.arrival.Load(); got <= waiting {
 			t.Errorf("the input has the number %d, want more than %d", got, waiting)
 		}
 	})

@@ -52,16 +52,16 @@ func channelName(t syntax.Token) (string, error) {
 }
 
 // runChannelCommand runs LISTEN, UNLISTEN or NOTIFY.
-func (n *session) runChannelCommand(ctx context.Context, verb string, tokens []syntax.Token) error {
-	n.in(ctx).outdated() // the database may have been converted
+func (s *session) runChannelCommand(ctx context.Context, verb string, tokens []syntax.Token) error {
+	s.executorFor(ctx).refreshSchema() // the database may have been converted
 	payload := ""
 	switch {
-	case !n.databaseIsPostgreSQL() && verb == "UNLISTEN":
+	case !s.databaseIsPostgreSQL() && verb == "UNLISTEN":
 		return nil
-	case !n.databaseIsPostgreSQL():
+	case !s.databaseIsPostgreSQL():
 		return errNoChannels
 	case verb == "UNLISTEN" && len(tokens) == 1 && tokens[0].Is("*"):
-		n.listener.channels = nil
+		s.listener.channels = nil
 		return nil
 	case verb == "NOTIFY" && len(tokens) == 3 && tokens[1].Is(",") && tokens[2].Kind == syntax.String:
 		payload = tokens[2].Value()
@@ -74,20 +74,20 @@ func (n *session) runChannelCommand(ctx context.Context, verb string, tokens []s
 	case err != nil:
 		return err
 	case verb == "LISTEN":
-		return n.listen(ctx, channel)
+		return s.listen(ctx, channel)
 	case verb == "NOTIFY":
-		return n.in(ctx).do("SELECT "+builtin.Prefix+"notify(?, ?)", channel, payload)
+		return s.executorFor(ctx).do("SELECT "+builtin.Prefix+"notify(?, ?)", channel, payload)
 	}
 
-	n.listener.channels = maps.Clone(n.listener.channels)
-	delete(n.listener.channels, channel)
+	s.listener.channels = maps.Clone(s.listener.channels)
+	delete(s.listener.channels, channel)
 	return nil
 }
 
-func (n *session) listen(ctx context.Context, channel string) error {
-	l := &n.listener
+func (s *session) listen(ctx context.Context, channel string) error {
+	l := &s.listener
 	switch _, listens := l.channels[channel]; {
-	case n.local != nil:
+	case s.local != nil:
 		return pgsql.Unsupported("LISTEN without a connection", "use PostgreSQL's protocol")
 	case listens:
 		return nil
@@ -95,14 +95,14 @@ func (n *session) listen(ctx context.Context, channel string) error {
 		return tooMany("channels")
 	}
 
-	if err := n.provideNotifications(ctx); err != nil {
+	if err := s.provideNotifications(ctx); err != nil {
 		return err
 	}
 
 	// This node may lag, and must not pass on what was committed before the LISTEN.
-	last, err := n.server.lastNotification(ctx, n.database, storage.ConsistencyLinearizable)
+	last, err := s.server.lastNotification(ctx, s.database, storage.ConsistencyLinearizable)
 	if err != nil {
-		last, err = n.server.lastNotification(ctx, n.database, storage.ConsistencyLocal)
+		last, err = s.server.lastNotification(ctx, s.database, storage.ConsistencyLocal)
 	}
 	if err == nil {
 		l.channels = with(l.channels, channel, last)
@@ -111,37 +111,37 @@ func (n *session) listen(ctx context.Context, channel string) error {
 }
 
 // notified notes that a statement of the session has added notifications.
-func (n *session) notified() {
-	n.listener.due.Store(true)
-	n.server.pruneNotifications(n.database)
+func (s *session) notified() {
+	s.listener.due.Store(true)
+	s.server.pruneNotifications(s.database)
 }
 
-// deliver sends the notifications that the session has not read yet. It must be outside a
+// deliverNotifications sends the notifications that the session has not read yet. It must be outside a
 // transaction.
-func (n *session) deliver() error {
-	l := &n.listener
+func (s *session) deliverNotifications() error {
+	l := &s.listener
 	if listens := len(l.channels) > 0; listens != l.watching {
 		l.watching = listens
 		if listens {
 			l.read.Store(slices.Min(slices.Collect(maps.Values(l.channels))))
 		}
-		n.server.watch(n, listens)
+		s.server.watch(s, listens)
 	}
 
 	for l.watching && l.due.Swap(false) {
-		rows, err := n.sql.Inspect(n.server.ctx, storage.SQLStatement{SQL: nextNotifications,
+		rows, err := s.sql.Inspect(s.server.ctx, storage.SQLStatement{SQL: nextNotifications,
 			Args: []storage.SQLValue{l.read.Load()}})
 		if err != nil { // the server wakes the session again
-			n.log.Debug("cannot read notifications", "error", err)
+			s.log.Debug("cannot read notifications", "error", err)
 			return nil
 		}
 		if len(rows) > 0 && types.Int(rows[0][5]) > l.read.Load()+1 {
-			n.fatal("54000", "terminating connection because it has missed notifications")
-			return errEnd
+			s.fatal("54000", "terminating connection because it has missed notifications")
+			return errSessionEnded
 		}
 
 		for _, row := range rows {
-			if err := n.sendNotification(row); err != nil {
+			if err := s.sendNotification(row); err != nil {
 				return err
 			}
 			l.due.Store(true)
@@ -157,8 +157,8 @@ const nextNotifications = "SELECT rowid, channel, payload, process, began, (SELE
 // maxRemembered bounds the notifications of one transaction among which repeated ones are found.
 const maxRemembered = 1000
 
-func (n *session) sendNotification(row builtin.Args) error {
-	l, id := &n.listener, types.Int(row[0])
+func (s *session) sendNotification(row builtin.Args) error {
+	l, id := &s.listener, types.Int(row[0])
 	l.read.Store(id)
 	if since, listens := l.channels[row.Text(1)]; !listens || id <= since {
 		return nil
@@ -176,32 +176,32 @@ func (n *session) sendNotification(row builtin.Args) error {
 		l.sent[content] = true
 	}
 
-	n.send(&pgproto3.NotificationResponse{PID: uint32(l.sender[0]), Channel: content[0],
+	s.send(&pgproto3.NotificationResponse{PID: uint32(l.sender[0]), Channel: content[0],
 		Payload: content[1]})
-	return n.sized(len(content[0]) + len(content[1]))
+	return s.flushIfFull(len(content[0]) + len(content[1]))
 }
 
 // wake makes the session deliver notifications, at once if it is idle outside a transaction.
-func (n *session) wake() {
-	n.listener.due.Store(true)
-	n.mu.Lock()
-	defer n.mu.Unlock()
+func (s *session) wake() {
+	s.listener.due.Store(true)
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	if n.idle && !n.midway {
-		n.woken = true
-		n.conn.SetReadDeadline(time.Unix(1, 0))
+	if s.idle && !s.midway {
+		s.woken = true
+		s.conn.SetReadDeadline(time.Unix(1, 0))
 	}
 }
 
 // wasWoken reports whether wake has interrupted the wait for a message, and undoes that.
-func (n *session) wasWoken() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+func (s *session) wasWoken() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	woken := n.woken && n.leaving == ""
-	n.woken = false
+	woken := s.woken && s.endReason == ""
+	s.woken = false
 	if woken {
-		n.conn.SetReadDeadline(time.Time{})
+		s.conn.SetReadDeadline(time.Time{})
 	}
 	return woken
 }

@@ -25,7 +25,7 @@ import (
 // local is a session without a connection, through which HTTP, the console and applications use a
 // postgresql database. It implements [storage.SQLSession].
 type local struct {
-	n        *session
+	session  *session
 	opened   bool
 	warnings []string // of the running statement
 }
@@ -34,20 +34,20 @@ type local struct {
 // PostgreSQL's SQL, as a connection does. Its parameters may also be written as ? or :name. Its
 // results have int64, float64, bool, []byte, or else PostgreSQL's text, with times as in ISO 8601.
 // The server must not be trusted.
-func (s *Server) Translate(raw storage.SQLSession, user storage.SQLUser, login, name string) storage.SQLSession {
-	s.mu.Lock()
-	s.next++
-	n := &session{server: s, pid: s.next, log: s.cfg.Logger, user: login, database: name,
+func (srv *Server) Translate(raw storage.SQLSession, user storage.SQLUser, login, name string) storage.SQLSession {
+	srv.mu.Lock()
+	srv.lastPID++
+	s := &session{server: srv, pid: srv.lastPID, log: srv.cfg.Logger, user: login, database: name,
 		identity: auth.Identity{AccountID: user.AccountID, Admin: user.Admin, Address: login},
 		settings: map[string]string{}}
-	s.mu.Unlock()
+	srv.mu.Unlock()
 
-	n.local = &local{n: n}
-	n.attach(raw)
+	s.local = &local{session: s}
+	s.attach(raw)
 	if user.Confined {
-		n.confine()
+		s.confine()
 	}
-	return n.local
+	return s.local
 }
 
 // TranslatesPostgreSQL implements [dialect.Translating].
@@ -62,33 +62,33 @@ func (l *local) receive(m pgproto3.BackendMessage) {
 }
 
 // first returns the first statement of sql with numbered parameters, and the rest.
-func (l *local) first(ctx context.Context, sql string) (s *statement, text dialect.Numbered, rest string, err error) {
-	l.n.arrival.Add(1)
+func (l *local) first(ctx context.Context, sql string) (stmt *statement, text dialect.Numbered, rest string, err error) {
+	l.session.arrival.Add(1)
 	if !l.opened {
-		err = l.n.establish(ctx)
+		err = l.session.establish(ctx)
 		l.opened = err == nil
 	}
 
-	s, rest = l.n.nextStatement(sql)
-	text = dialect.Number(&s.Statement)
-	if text.SQL != s.Source {
-		s = l.n.newStatement(text.SQL)
+	stmt, rest = l.session.nextStatement(sql)
+	text = dialect.Number(&stmt.Statement)
+	if text.SQL != stmt.Source {
+		stmt = l.session.newStatement(text.SQL)
 	}
-	return s, text, rest, cmp.Or(err, l.n.checkConfined(s))
+	return stmt, text, rest, cmp.Or(err, l.session.checkConfined(stmt))
 }
 
 // Describe implements [storage.SQLSession].
 func (l *local) Describe(ctx context.Context, sql string) (d storage.SQLDescription, err error) {
-	s, text, rest, err := l.first(ctx, sql)
+	stmt, text, rest, err := l.first(ctx, sql)
 	switch {
-	case err != nil, s.Verb == "":
+	case err != nil, stmt.Verb == "":
 		d.Empty = err == nil
-	case s.isCommand():
-		d.Kind.ReadOnly, d.Columns = s.Verb == "SHOW", localColumns(l.n.columns(s))
+	case stmt.isCommand():
+		d.Kind.ReadOnly, d.Columns = stmt.Verb == "SHOW", localColumns(l.session.columns(stmt))
 	default:
 		var t *translation
-		if t, d, err = l.n.in(ctx).describe(s); err != nil {
-			err = toCharOffset(err, s.Source)
+		if t, d, err = l.session.executorFor(ctx).describe(stmt); err != nil {
+			err = toCharOffset(err, stmt.Source)
 			break
 		}
 
@@ -109,21 +109,21 @@ func (l *local) Describe(ctx context.Context, sql string) (d storage.SQLDescript
 func (l *local) Run(
 	ctx context.Context, in storage.SQLStatement, to storage.SQLSink,
 ) (out storage.SQLOutcome, rest string, err error) {
-	s, text, rest, err := l.first(ctx, in.SQL)
+	stmt, text, rest, err := l.first(ctx, in.SQL)
 	switch {
-	case err != nil, s.Verb == "":
-	case in.Alone && l.n.hasStatement(rest):
+	case err != nil, stmt.Verb == "":
+	case in.Alone && l.session.hasStatement(rest):
 		err = &storage.SQLError{State: "42601", Message: "there is more than one statement",
 			Hint: "send them one by one"}
 	default:
-		out, err = l.run(ctx, s, text, in, to)
+		out, err = l.run(ctx, stmt, text, in, to)
 	}
 
 	if err != nil {
-		l.n.abort()
+		l.session.abort()
 	}
 
-	l.n.settle()
+	l.session.cleanUpTransaction()
 	out.Text, out.Warning, l.warnings = in.SQL[:len(in.SQL)-len(rest)], strings.Join(l.warnings, "; "), nil
 	return out, rest, localError(err, text)
 }
@@ -131,21 +131,21 @@ func (l *local) Run(
 var changingTags = syntax.NewKeywords("INSERT UPDATE DELETE MERGE")
 
 func (l *local) run(
-	ctx context.Context, s *statement, text dialect.Numbered, in storage.SQLStatement, to storage.SQLSink,
+	ctx context.Context, stmt *statement, text dialect.Numbered, in storage.SQLStatement, to storage.SQLSink,
 ) (out storage.SQLOutcome, err error) {
-	if s.Verb == "COPY" {
+	if stmt.Verb == "COPY" {
 		return out, pgsql.Unsupported("COPY without a connection", "use INSERT or SELECT")
 	}
 
 	var args []storage.SQLValue
-	if text.Positional+len(text.Names) > 0 && !s.isCommand() && (s.Verb != "CREATE" || len(in.Args) > 0) {
-		if args, err = l.bind(ctx, s, text, in); err != nil {
+	if text.Positional+len(text.Names) > 0 && !stmt.isCommand() && (stmt.Verb != "CREATE" || len(in.Args) > 0) {
+		if args, err = l.bind(ctx, stmt, text, in); err != nil {
 			return out, err
 		}
 	}
 
-	rows := &localRows{n: l.n, to: to}
-	tag, err := l.n.run(ctx, s, args, &stream{n: l.n, local: rows})
+	rows := &localRows{session: l.session, to: to}
+	tag, err := l.session.run(ctx, stmt, args, &stream{session: l.session, local: rows})
 	out.Rows = rows.count
 
 	if changingTags.Has(syntax.Verb(tag)) {
@@ -153,13 +153,13 @@ func (l *local) run(
 	}
 
 	switch {
-	case s.Verb == "SAVEPOINT", s.Verb == "RELEASE":
-		out.Kind.Savepoint = s.Verb
-	case transactionVerbs.Has(s.Verb):
-		out.Kind.Transaction = cmp.Or(tag, s.Verb)
+	case stmt.Verb == "SAVEPOINT", stmt.Verb == "RELEASE":
+		out.Kind.Savepoint = stmt.Verb
+	case transactionVerbs.Has(stmt.Verb):
+		out.Kind.Transaction = cmp.Or(tag, stmt.Verb)
 	}
 
-	if tag == "ROLLBACK" && (s.Verb == "COMMIT" || s.Verb == "END") && err == nil {
+	if tag == "ROLLBACK" && (stmt.Verb == "COMMIT" || stmt.Verb == "END") && err == nil {
 		err = pgsql.Errorf("25P02", "the transaction was rolled back, because a statement has failed")
 	}
 	return out, err
@@ -168,7 +168,7 @@ func (l *local) run(
 // bind prepares a statement, and converts the arguments to its parameters' types as if they had
 // come as text.
 func (l *local) bind(
-	ctx context.Context, s *statement, text dialect.Numbered, in storage.SQLStatement,
+	ctx context.Context, stmt *statement, text dialect.Numbered, in storage.SQLStatement,
 ) (args []storage.SQLValue, err error) {
 	if len(in.Args) < text.Positional {
 		return nil, pgsql.Errorf("22023", "no value is given for parameter %d", len(in.Args)+1)
@@ -183,26 +183,26 @@ func (l *local) bind(
 		args = append(args, value)
 	}
 
-	if l.n.untranslated() {
-		s.params = make([]types.Type, len(args))
+	if l.session.untranslated() {
+		stmt.params = make([]types.Type, len(args))
 		return args, nil
 	}
 
-	s.given = make([]types.Type, len(args))
+	stmt.declaredParams = make([]types.Type, len(args))
 	for i, arg := range args {
 		if _, binary := arg.([]byte); binary {
-			s.given[i] = types.Of(types.Bytea)
+			stmt.declaredParams[i] = types.Of(types.Bytea)
 		}
 	}
 
-	err = l.n.in(ctx).prepare(s)
+	err = l.session.executorFor(ctx).prepare(stmt)
 	for i := 0; err == nil && i < len(args); i++ {
 		switch v := args[i].(type) {
 		case nil, []byte:
 		case float64:
-			args[i], err = l.n.decodeParam(strconv.AppendFloat(nil, v, 'f', -1, 64), s.params[i], formatText)
+			args[i], err = l.session.decodeParam(strconv.AppendFloat(nil, v, 'f', -1, 64), stmt.params[i], formatText)
 		default:
-			args[i], err = l.n.decodeParam(fmt.Append([]byte{}, v), s.params[i], formatText)
+			args[i], err = l.session.decodeParam(fmt.Append([]byte{}, v), stmt.params[i], formatText)
 		}
 	}
 	return args, err
@@ -269,8 +269,8 @@ func (l *local) attempt(ctx context.Context, all []storage.SQLStatement) (result
 		left -= result.Rows[i].Size()
 	}
 
-	err = l.n.in(context.WithoutCancel(ctx)).end(err)
-	l.n.settle()
+	err = l.session.executorFor(context.WithoutCancel(ctx)).end(err)
+	l.session.cleanUpTransaction()
 	if err != nil {
 		return storage.SQLResult{}, err
 	}
@@ -283,12 +283,12 @@ const maxKept = 64 << 20
 // keptRows is a sink that buffers rows up to a size.
 type keptRows struct {
 	*storage.SQLRows
-	most int64
+	maxBytes int64
 }
 
 // Row implements [storage.SQLSink].
 func (k keptRows) Row(row []storage.SQLValue) error {
-	if k.Size() > k.most {
+	if k.Size() > k.maxBytes {
 		return &storage.SQLError{State: database.StateTooLong, Hint: "return fewer rows or columns",
 			Message: "the returned rows exceed 64 MiB"}
 	}
@@ -316,24 +316,24 @@ func (*local) Peek(context.Context, string, []storage.SQLValue) []storage.SQLVal
 
 // Inspect implements [storage.SQLSession]. Its query is in SQLite's SQL.
 func (l *local) Inspect(ctx context.Context, in storage.SQLStatement) ([][]storage.SQLValue, error) {
-	return l.n.sql.Inspect(ctx, in)
+	return l.session.sql.Inspect(ctx, in)
 }
 
 // Status implements [storage.SQLSession].
-func (l *local) Status() database.TxStatus { return l.n.sql.Status() }
+func (l *local) Status() database.TxStatus { return l.session.sql.Status() }
 
 // SetAbortOnError implements [storage.SQLSession]. An error always aborts the transaction.
 func (*local) SetAbortOnError() {}
 
 // Fail implements [storage.SQLSession].
-func (l *local) Fail() { l.n.abort() }
+func (l *local) Fail() { l.session.abort() }
 
 // Close implements [storage.SQLSession].
-func (l *local) Close() { l.n.release() }
+func (l *local) Close() { l.session.release() }
 
 // localRows is a sink that converts stored values for a [storage.SQLSink].
 type localRows struct {
-	n       *session
+	session *session
 	to      storage.SQLSink
 	columns []bind.Column
 	values  []storage.SQLValue
@@ -356,7 +356,7 @@ func (r *localRows) begin(columns []bind.Column) error {
 func (r *localRows) row(row []storage.SQLValue) error {
 	for i, v := range row {
 		r.values[i] = v
-		if v != nil && !r.n.untranslated() {
+		if v != nil && !r.session.untranslated() {
 			r.values[i] = r.convert(v, r.columns[i].Type)
 		}
 	}
@@ -375,7 +375,7 @@ func (r *localRows) convert(v storage.SQLValue, t types.Type) storage.SQLValue {
 		return []byte(types.String(v))
 	}
 
-	shown, as := r.n.styled(v, t)
+	shown, as := r.session.styled(v, t)
 	text := as.Format(shown)
 	if t.Is(types.Float4, types.Float8) {
 		if f, err := strconv.ParseFloat(text, 64); err == nil && !math.IsNaN(f) && !math.IsInf(f, 0) {

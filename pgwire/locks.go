@@ -28,17 +28,17 @@ func processOf(session string) (pid int64) {
 	return pid
 }
 
-// askLocks runs a query. It finds nothing while the leader may be of an older release.
-func (e *executor) askLocks(ctx context.Context, q sqlfunc.LockQuery) (locks []sqlfunc.Lock, err error) {
-	if !e.n.server.hasLevel(sqlfunc.AdvisoryLevel) || e.n.database == storage.MailDatabase {
+// queryLocks runs a query. It finds nothing while the leader may be of an older release.
+func (e *executor) queryLocks(ctx context.Context, q sqlfunc.LockQuery) (locks []sqlfunc.Lock, err error) {
+	if !e.session.server.hasLevel(sqlfunc.AdvisoryLevel) || e.session.database == storage.MailDatabase {
 		return nil, nil
 	}
 
 	q.Session = e.tx.context.Session
 	in := storage.SQLStatement{Locks: &q}
-	rows, err := e.n.sql.Inspect(ctx, in)
+	rows, err := e.session.sql.Inspect(ctx, in)
 	if database.StateOf(err) == database.StateConflict { // the leader has changed
-		rows, err = e.n.sql.Inspect(ctx, in)
+		rows, err = e.session.sql.Inspect(ctx, in)
 	}
 
 	for _, row := range rows {
@@ -50,7 +50,7 @@ func (e *executor) askLocks(ctx context.Context, q sqlfunc.LockQuery) (locks []s
 // heldByOthers reports whether another session has an advisory lock, and tells the leader whether
 // this one waits for it.
 func (e *executor) heldByOthers(ctx context.Context, key string, waits bool) (bool, error) {
-	locks, err := e.askLocks(ctx, sqlfunc.LockQuery{Key: key, Waits: waits})
+	locks, err := e.queryLocks(ctx, sqlfunc.LockQuery{Key: key, Waits: waits})
 	return slices.ContainsFunc(locks, func(l sqlfunc.Lock) bool {
 		return l.Session != e.tx.context.Session && l.Granted
 	}), err
@@ -58,19 +58,19 @@ func (e *executor) heldByOthers(ctx context.Context, key string, waits bool) (bo
 
 // abort fails the open transaction, and releases the locks that any rollback would. The others
 // in a deadlock so need not wait for the client.
-func (n *session) abort() {
-	n.sql.Fail()
-	marks := n.block.marks
-	if len(marks) == 0 || n.sql.Status() != database.TxFailed {
+func (s *session) abort() {
+	s.sql.Fail()
+	marks := s.block.marks
+	if len(marks) == 0 || s.sql.Status() != database.TxFailed {
 		return
 	}
 
 	last := marks[len(marks)-1]
-	n.executor.unlockAfter(last.holds)
-	if len(marks) > 1 && n.executor.locksRows() {
+	s.executor.unlockAfter(last.holds)
+	if len(marks) > 1 && s.executor.locksRows() {
 		in := storage.SQLStatement{SQL: "ROLLBACK TO " + syntax.QuoteName(last.savepoint)}
-		_, _, _ = n.sql.Run(context.Background(), in, &storage.SQLRows{}) // the client's own would fail too
-		n.sql.Fail()
+		_, _, _ = s.sql.Run(context.Background(), in, &storage.SQLRows{}) // the client's own would fail too
+		s.sql.Fail()
 	}
 }
 
@@ -78,7 +78,7 @@ func (n *session) abort() {
 func (e *executor) listLocks() (rows []catalog.Row, err error) {
 	defer pgsql.Recover(&err)
 
-	for _, l := range pgsql.Must(e.askLocks(e.ctx, sqlfunc.LockQuery{All: true})) {
+	for _, l := range pgsql.Must(e.queryLocks(e.ctx, sqlfunc.LockQuery{All: true})) {
 		row := e.lockedObject(l)
 		maps.Copy(row, catalog.Row{"locktype": l.Type, "pid": processOf(l.Session), "mode": l.Mode,
 			"granted": l.Granted, "fastpath": false})
@@ -89,7 +89,7 @@ func (e *executor) listLocks() (rows []catalog.Row, err error) {
 
 // lockedObject returns the columns of pg_locks that identify the object of a lock.
 func (e *executor) lockedObject(l sqlfunc.Lock) catalog.Row {
-	db := catalog.OID("database", e.n.database)
+	db := catalog.OID("database", e.session.database)
 	switch l.Type {
 	case sqlfunc.TransactionLock:
 		return catalog.Row{"transactionid": processOf(l.Key)}
@@ -111,7 +111,7 @@ func (e *executor) lockedObject(l sqlfunc.Lock) catalog.Row {
 
 // awaitedLocks returns the locks that sessions of this database wait for, by process ID.
 func (e *executor) awaitedLocks() (map[int64]sqlfunc.Lock, error) {
-	locks, err := e.askLocks(e.ctx, sqlfunc.LockQuery{All: true})
+	locks, err := e.queryLocks(e.ctx, sqlfunc.LockQuery{All: true})
 	awaited := map[int64]sqlfunc.Lock{}
 	for _, l := range locks {
 		if !l.Granted {

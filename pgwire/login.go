@@ -24,52 +24,52 @@ import (
 const serverVersion = "15.0"
 
 // login handles the client's first messages, up to the first ReadyForQuery.
-func (n *session) login() error {
-	startup, err := n.start()
+func (s *session) login() error {
+	startup, err := s.start()
 	if err != nil {
 		return err
 	}
 
-	n.settings = map[string]string{}
+	s.settings = map[string]string{}
 	for name, value := range startup.Parameters {
-		n.settings[strings.ToLower(name)] = value
+		s.settings[strings.ToLower(name)] = value
 	}
 
-	n.user = n.settings["user"]
-	n.database = n.settings["database"]
-	if n.database == "" {
-		n.database = n.user
+	s.user = s.settings["user"]
+	s.database = s.settings["database"]
+	if s.database == "" {
+		s.database = s.user
 	}
 
-	if n.crowded {
-		n.fatal("53300", "there are too many connections; try again later")
-		return errEnd
+	if s.overLimit {
+		s.fatal("53300", "there are too many connections; try again later")
+		return errSessionEnded
 	}
-	if err := n.authenticate(); err != nil {
+	if err := s.authenticate(); err != nil {
 		return err
 	}
-	if !n.server.admit(n) {
-		n.fatal("53300", "this account has too many connections; close some")
-		return errEnd
+	if !s.server.admit(s) {
+		s.fatal("53300", "this account has too many connections; close some")
+		return errSessionEnded
 	}
 
-	if err := n.open(); err != nil {
-		n.back.Send(errorResponse("FATAL", err))
-		n.flush()
+	if err := s.open(); err != nil {
+		s.backend.Send(errorResponse("FATAL", err))
+		s.flush()
 		return err
 	}
 
-	n.send(&pgproto3.AuthenticationOk{})
-	n.parameters()
-	n.send(&pgproto3.BackendKeyData{ProcessID: n.pid, SecretKey: n.secret})
-	return n.ready()
+	s.send(&pgproto3.AuthenticationOk{})
+	s.sendParameters()
+	s.send(&pgproto3.BackendKeyData{ProcessID: s.pid, SecretKey: s.secret})
+	return s.sendReady()
 }
 
 // start handles SSLRequest, GSSEncRequest and CancelRequest, and returns the StartupMessage.
-func (n *session) start() (*pgproto3.StartupMessage, error) {
-	n.openBackend()
+func (s *session) start() (*pgproto3.StartupMessage, error) {
+	s.openBackend()
 	for range 4 {
-		message, err := n.receiveStartup()
+		message, err := s.receiveStartup()
 		if err != nil {
 			return nil, err
 		}
@@ -78,14 +78,14 @@ func (n *session) start() (*pgproto3.StartupMessage, error) {
 		case *pgproto3.StartupMessage:
 			return m, nil
 		case *pgproto3.CancelRequest:
-			n.server.cancel(m.ProcessID, m.SecretKey)
-			return nil, errEnd
+			s.server.cancel(m.ProcessID, m.SecretKey)
+			return nil, errSessionEnded
 		case *pgproto3.GSSEncRequest:
-			if _, err := n.conn.Write([]byte{'N'}); err != nil {
+			if _, err := s.conn.Write([]byte{'N'}); err != nil {
 				return nil, err
 			}
 		case *pgproto3.SSLRequest:
-			if err := n.startTLS(); err != nil {
+			if err := s.startTLS(); err != nil {
 				return nil, err
 			}
 		}
@@ -94,35 +94,35 @@ func (n *session) start() (*pgproto3.StartupMessage, error) {
 	return nil, errors.New("too many requests before the StartupMessage")
 }
 
-func (n *session) startTLS() error {
-	_, already := n.conn.(*tls.Conn)
-	if n.server.cfg.TLS == nil || already {
-		_, err := n.conn.Write([]byte{'N'})
+func (s *session) startTLS() error {
+	_, already := s.conn.(*tls.Conn)
+	if s.server.cfg.TLS == nil || already {
+		_, err := s.conn.Write([]byte{'N'})
 		return err
 	}
-	if _, err := n.conn.Write([]byte{'S'}); err != nil {
+	if _, err := s.conn.Write([]byte{'S'}); err != nil {
 		return err
 	}
 
 	// Plaintext sent after the request must not be treated as TLS data (CVE-2021-23214). Only the
 	// request has been read, so any extra bytes make the handshake fail.
-	secure := auth.ServerTLS(n.conn, n.server.cfg.TLS)
-	if err := secure.HandshakeContext(n.server.ctx); err != nil {
+	secure := auth.ServerTLS(s.conn, s.server.cfg.TLS)
+	if err := secure.HandshakeContext(s.server.ctx); err != nil {
 		return fmt.Errorf("TLS: %w", err)
 	}
 
-	n.mu.Lock()
-	n.conn = secure
-	n.mu.Unlock()
+	s.mu.Lock()
+	s.conn = secure
+	s.mu.Unlock()
 
-	n.openBackend()
+	s.openBackend()
 	return nil
 }
 
 // channel describes the connection for package auth.
-func (n *session) channel() auth.Channel {
-	c := auth.Channel{Remote: n.conn.RemoteAddr(), Service: auth.ServiceSQL, User: n.user}
-	if secure, ok := n.conn.(*tls.Conn); ok {
+func (s *session) channel() auth.Channel {
+	c := auth.Channel{Remote: s.conn.RemoteAddr(), Service: auth.ServiceSQL, User: s.user}
+	if secure, ok := s.conn.(*tls.Conn); ok {
 		c.TLS = secure
 		c.Secure = true
 	}
@@ -132,49 +132,49 @@ func (n *session) channel() auth.Channel {
 }
 
 // authenticate authenticates the client with SCRAM.
-func (n *session) authenticate() error {
-	if n.server.cfg.Trusted {
+func (s *session) authenticate() error {
+	if s.server.cfg.Trusted {
 		return nil
 	}
 
-	channel := n.channel()
+	channel := s.channel()
 	if !channel.Secure {
-		n.fatal("28000", "connections from elsewhere need TLS; use sslmode=require")
-		return errEnd
+		s.fatal("28000", "connections from elsewhere need TLS; use sslmode=require")
+		return errSessionEnded
 	}
 
-	err := n.exchange(channel)
+	err := s.exchangeSASL(channel)
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, auth.ErrThrottled), errors.Is(err, auth.ErrUnavailable), errors.Is(err, auth.ErrDisabled):
-		n.fatal("28000", err.Error())
+		s.fatal("28000", err.Error())
 	case errors.Is(err, auth.ErrCredentials), errors.Is(err, auth.ErrMalformed), errors.Is(err, auth.ErrMechanism):
-		n.fatal("28P01", fmt.Sprintf("password authentication failed for user %q", n.user))
+		s.fatal("28P01", fmt.Sprintf("password authentication failed for user %q", s.user))
 	}
 	return err
 }
 
-func (n *session) exchange(channel auth.Channel) error {
-	ctx, cancel := context.WithTimeout(n.server.ctx, loginTime)
+func (s *session) exchangeSASL(channel auth.Channel) error {
+	ctx, cancel := context.WithTimeout(s.server.ctx, loginTime)
 	defer cancel()
 
 	var mechanisms []string
-	for _, m := range n.server.cfg.Auth.Mechanisms(ctx, channel) {
+	for _, m := range s.server.cfg.Auth.Mechanisms(ctx, channel) {
 		if strings.HasPrefix(m, auth.MechanismSCRAM) {
 			mechanisms = append(mechanisms, m)
 		}
 	}
 
-	n.send(&pgproto3.AuthenticationSASL{AuthMechanisms: mechanisms})
-	if err := n.flush(); err != nil {
+	s.send(&pgproto3.AuthenticationSASL{AuthMechanisms: mechanisms})
+	if err := s.flush(); err != nil {
 		return err
 	}
-	if err := n.back.SetAuthType(pgproto3.AuthTypeSASL); err != nil {
+	if err := s.backend.SetAuthType(pgproto3.AuthTypeSASL); err != nil {
 		return err
 	}
 
-	message, err := n.back.Receive()
+	message, err := s.backend.Receive()
 	if err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func (n *session) exchange(channel auth.Channel) error {
 		return auth.ErrMechanism
 	}
 
-	e, err := n.server.cfg.Auth.Start(ctx, first.AuthMechanism, channel)
+	e, err := s.server.cfg.Auth.Start(ctx, first.AuthMechanism, channel)
 	if err != nil {
 		return err
 	}
@@ -194,14 +194,14 @@ func (n *session) exchange(channel auth.Channel) error {
 		return err
 	}
 
-	n.send(&pgproto3.AuthenticationSASLContinue{Data: challenge})
-	if err := n.flush(); err != nil {
+	s.send(&pgproto3.AuthenticationSASLContinue{Data: challenge})
+	if err := s.flush(); err != nil {
 		return err
 	}
-	if err := n.back.SetAuthType(pgproto3.AuthTypeSASLContinue); err != nil {
+	if err := s.backend.SetAuthType(pgproto3.AuthTypeSASLContinue); err != nil {
 		return err
 	}
-	if message, err = n.back.Receive(); err != nil {
+	if message, err = s.backend.Receive(); err != nil {
 		return err
 	}
 
@@ -216,140 +216,140 @@ func (n *session) exchange(channel auth.Channel) error {
 		return err
 	}
 
-	n.identity = e.Identity()
-	n.watch = n.identity.Watch(n.conn, func(cause error) {
-		n.askToEnd(cause.Error())
-		n.interrupt()
+	s.identity = e.Identity()
+	s.watch = s.identity.Watch(s.conn, func(cause error) {
+		s.askToEnd(cause.Error())
+		s.interrupt()
 	})
 
-	n.send(&pgproto3.AuthenticationSASLFinal{Data: challenge})
+	s.send(&pgproto3.AuthenticationSASLFinal{Data: challenge})
 	return nil
 }
 
 // sqlUser returns the session's user as storage expects it.
-func (n *session) sqlUser() storage.SQLUser {
-	return storage.SQLUser{AccountID: n.identity.AccountID, Admin: n.identity.Admin, Operator: n.server.cfg.Trusted,
-		Untranslated: true, Mail: n.readsMail}
+func (s *session) sqlUser() storage.SQLUser {
+	return storage.SQLUser{AccountID: s.identity.AccountID, Admin: s.identity.Admin, Operator: s.server.cfg.Trusted,
+		Untranslated: true, Mail: s.readsMail}
 }
 
 // openSQL opens a session of storage on the client's database.
-func (n *session) openSQL(consistency storage.Consistency) (storage.SQLSession, error) {
-	ctx := mailview.WithDialect(n.server.ctx, n.settings[mailview.DialectSetting])
-	return n.server.cfg.Databases.OpenSQL(ctx, n.sqlUser(), n.database, consistency)
+func (s *session) openSQL(consistency storage.Consistency) (storage.SQLSession, error) {
+	ctx := mailview.WithDialect(s.server.ctx, s.settings[mailview.DialectSetting])
+	return s.server.cfg.Databases.OpenSQL(ctx, s.sqlUser(), s.database, consistency)
 }
 
 // open opens the database.
-func (n *session) open() error {
-	consistency := storage.Consistency(n.settings["trivet.consistency"])
-	for _, option := range splitOptions(n.settings["options"]) { // -c trivet.consistency=linearizable
+func (s *session) open() error {
+	consistency := storage.Consistency(s.settings["trivet.consistency"])
+	for _, option := range splitOptions(s.settings["options"]) { // -c trivet.consistency=linearizable
 		option = strings.TrimPrefix(strings.TrimPrefix(option, "-c"), "--")
 		if name, value, ok := strings.Cut(option, "="); ok {
-			n.settings[strings.ToLower(strings.ReplaceAll(name, "-", "_"))] = value
+			s.settings[strings.ToLower(strings.ReplaceAll(name, "-", "_"))] = value
 			if strings.EqualFold(name, "trivet.consistency") {
 				consistency = storage.Consistency(value)
 			}
 		}
 	}
 
-	if n.database == mailview.PostgreSQLDatabase {
-		n.alias, n.database = n.database, storage.MailDatabase
-		n.settings[mailview.DialectSetting] = string(pgsql.PostgreSQL)
+	if s.database == mailview.PostgreSQLDatabase {
+		s.alias, s.database = s.database, storage.MailDatabase
+		s.settings[mailview.DialectSetting] = string(pgsql.PostgreSQL)
 	}
 
-	if err := checkSetting("trivet.dialect", n.settings["trivet.dialect"]); err != nil {
+	if err := checkSetting("trivet.dialect", s.settings["trivet.dialect"]); err != nil {
 		return err
 	}
 
-	n.readsMail = n.settings[mailview.Setting] != "off"
-	if err := n.watch.RequireDatabase(n.server.ctx, n.sqlUser(), n.database); err != nil {
+	s.readsMail = s.settings[mailview.Setting] != "off"
+	if err := s.watch.RequireDatabase(s.server.ctx, s.sqlUser(), s.database); err != nil {
 		return err
 	}
 
-	sql, err := n.openSQL(consistency)
+	sql, err := s.openSQL(consistency)
 	if err != nil {
 		return err
 	}
 
-	n.attach(sql)
-	if err := n.establish(n.server.ctx); err != nil {
+	s.attach(sql)
+	if err := s.establish(s.server.ctx); err != nil {
 		sql.Close()
 		return err
 	}
 
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	n.shown = activity{user: n.user, database: n.databaseAlias(), application: n.settings["application_name"], client: n.conn.RemoteAddr(), status: 'I', connected: time.Now()}
-	if !n.server.cfg.Trusted {
-		n.shown.user = n.identity.Address
+	s.activity = activity{user: s.user, database: s.databaseAlias(), application: s.settings["application_name"], client: s.conn.RemoteAddr(), status: 'I', connected: time.Now()}
+	if !s.server.cfg.Trusted {
+		s.activity.user = s.identity.Address
 	}
 	return nil
 }
 
 // attach gives a new session its database.
-func (n *session) attach(sql storage.SQLSession) {
+func (s *session) attach(sql storage.SQLSession) {
 	sql.SetAbortOnError()
-	n.sql = sql
-	n.executor = executor{n: n, namespace: "public", locks: map[string]*advisoryLock{}}
-	n.executor.catalog = n.executor.newCatalog()
-	n.executor.tx.context.Process = int64(n.pid)
-	n.executor.tx.context.Session = sessionName(n.pid)
-	n.executor.tx.context.Locks = map[string]int{}
-	n.setConstants()
-	n.statements = map[string]*statement{}
-	n.portals = map[string]*portal{}
-	n.cursors = map[string]*cursor{}
+	s.sql = sql
+	s.executor = executor{session: s, namespace: "public", locks: map[string]*advisoryLock{}}
+	s.executor.catalog = s.executor.newCatalog()
+	s.executor.tx.context.Process = int64(s.pid)
+	s.executor.tx.context.Session = sessionName(s.pid)
+	s.executor.tx.context.Locks = map[string]int{}
+	s.setConstants()
+	s.statements = map[string]*statement{}
+	s.portals = map[string]*portal{}
+	s.cursors = map[string]*cursor{}
 }
 
-func (n *session) setConstants() {
-	n.constants = map[string]string{
-		"current_user": n.user, "session_user": n.user, "current_role": n.user, "user": n.user,
-		"current_database": n.database, "current_catalog": n.database, "current_schema": "public",
-		"version": "PostgreSQL " + serverVersion + " (Trivet " + n.server.cfg.Version + ", SQLite)",
+func (s *session) setConstants() {
+	s.constants = map[string]string{
+		"current_user": s.user, "session_user": s.user, "current_role": s.user, "user": s.user,
+		"current_database": s.database, "current_catalog": s.database, "current_schema": "public",
+		"version": "PostgreSQL " + serverVersion + " (Trivet " + s.server.cfg.Version + ", SQLite)",
 	}
 }
 
 // databaseAlias returns the name by which the client knows its database.
-func (n *session) databaseAlias() string { return cmp.Or(n.alias, n.database) }
+func (s *session) databaseAlias() string { return cmp.Or(s.alias, s.database) }
 
 // establish settles the dialect and the initial settings of an attached session.
-func (n *session) establish(ctx context.Context) error {
-	if err := n.adoptDialect(ctx); err != nil {
+func (s *session) establish(ctx context.Context) error {
+	if err := s.adoptDialect(ctx); err != nil {
 		return err
 	}
-	n.openZone()
-	n.began = maps.Clone(n.settings)
+	s.openZone()
+	s.initialSettings = maps.Clone(s.settings)
 	return nil
 }
 
-// reported returns the settings that are sent to the client as ParameterStatus.
-func (n *session) reported() map[string]string {
+// reportedSettings returns the settings that are sent to the client as ParameterStatus.
+func (s *session) reportedSettings() map[string]string {
 	admin := "off"
-	if n.identity.Admin || n.server.cfg.Trusted {
+	if s.identity.Admin || s.server.cfg.Trusted {
 		admin = "on"
 	}
 
 	all := map[string]string{
-		"server_version": serverVersion, "server_encoding": "UTF8", "TimeZone": n.zoneName(),
+		"server_version": serverVersion, "server_encoding": "UTF8", "TimeZone": s.zoneName(),
 		"integer_datetimes": "on", "standard_conforming_strings": "on",
-		"is_superuser": admin, "session_authorization": n.user,
-		"trivet_version": n.server.cfg.Version,
+		"is_superuser": admin, "session_authorization": s.user,
+		"trivet_version": s.server.cfg.Version,
 	}
 
-	for _, name := range announced {
-		all[name] = n.announcedValue(name)
+	for _, name := range announcedSettings {
+		all[name] = s.announcedValue(name)
 	}
 
-	if n.databaseIsPostgreSQL() {
+	if s.databaseIsPostgreSQL() {
 		all["trivet.dialect"] = string(pgsql.PostgreSQL)
 	}
 	return all
 }
 
-func (n *session) parameters() {
-	all := n.reported()
-	n.told = all
+func (s *session) sendParameters() {
+	all := s.reportedSettings()
+	s.sentSettings = all
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		n.send(&pgproto3.ParameterStatus{Name: name, Value: all[name]})
+		s.send(&pgproto3.ParameterStatus{Name: name, Value: all[name]})
 	}
 }

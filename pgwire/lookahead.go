@@ -35,73 +35,75 @@ type lookahead struct {
 var travellingVerbs = syntax.NewKeywords("INSERT UPDATE DELETE SELECT WITH")
 
 // startLookahead reports whether s is about to go to another node, and others may go with it.
-func (e *executor) startLookahead(s *statement) bool {
-	n := e.n
-	follows := n.server.cfg.Follows
+func (e *executor) startLookahead(stmt *statement) bool {
+	s := e.session
+	follows := s.server.cfg.Follows
 	switch {
-	case n.ahead.schema != nil: // s has gone with an earlier one
+	case s.ahead.schema != nil: // s has gone with an earlier one
 		return false
-	case !writeVerbs.Has(s.Verb) && !e.history.final, follows == nil, !follows():
+	case !writeVerbs.Has(stmt.Verb) && !e.history.final, follows == nil, !follows():
 		return false
-	case !n.server.hasLevel(lookaheadLevel), !n.databaseIsPostgreSQL(), n.sql.Status() != database.TxOpen:
+	case !s.server.hasLevel(lookaheadLevel), !s.databaseIsPostgreSQL(), s.sql.Status() != database.TxOpen:
 		return false
 	}
 
 	// The first statement's timer would run for all of them.
-	limit, _ := timeout(n.settings["statement_timeout"]) // an invalid value means no limit
-	if limit > 0 || n.checkWritable() != nil || !e.travels(s) {
+	limit, _ := parseTimeout(s.settings["statement_timeout"]) // an invalid value means no limit
+	if limit > 0 || s.checkWritable() != nil || !e.travels(stmt) {
 		return false
 	}
 
-	n.ahead.schema = e.schema
+	s.ahead.schema = e.schema
 	return true
 }
 
 // mayTravel reports whether a statement is worth translating early.
-func (s *statement) mayTravel() bool { return travellingVerbs.Has(s.Verb) && len(s.Text) <= keptTree }
+func (stmt *statement) mayTravel() bool {
+	return travellingVerbs.Has(stmt.Verb) && len(stmt.Text) <= maxTreeText
+}
 
 // travels translates a statement, and reports whether running it is nothing but one request to the database.
-func (e *executor) travels(s *statement) bool {
-	if !s.mayTravel() || e.keys.concern(s) || e.renew(s) != nil {
+func (e *executor) travels(stmt *statement) bool {
+	if !stmt.mayTravel() || e.keys.concern(stmt) || e.ensureTranslated(stmt) != nil {
 		return false
 	}
 
 	sampled := func(t *schema.Table) bool { return !t.Strict && !t.Opaque } // its rows affect translations
-	return s.tree != nil && !s.tree.NoWait && s.definition() == nil && s.Call == nil && !s.System && !s.onPath &&
-		len(s.SQL) <= keptTree && !slices.ContainsFunc(s.Tables, sampled)
+	return stmt.tree != nil && !stmt.tree.NoWait && stmt.definition() == nil && stmt.Call == nil && !stmt.System && !stmt.onPath &&
+		len(stmt.SQL) <= maxTreeText && !slices.ContainsFunc(stmt.Tables, sampled)
 }
 
 // addFollowing adds a statement to the lookahead, and reports whether it could.
-func (e *executor) addFollowing(s *statement, args []storage.SQLValue) bool {
-	ahead := &e.n.ahead
-	if len(ahead.following) == maxFollowing || !e.travels(s) {
+func (e *executor) addFollowing(stmt *statement, args []storage.SQLValue) bool {
+	ahead := &e.session.ahead
+	if len(ahead.following) == maxFollowing || !e.travels(stmt) {
 		return false
 	}
 
-	args, err := s.fit(args, e.Zone())
+	args, err := stmt.fit(args, e.Zone())
 	if err != nil {
 		return false
 	}
 
-	ahead.following = append(ahead.following, e.inTransaction(e.request(s, args)))
+	ahead.following = append(ahead.following, e.inTransaction(e.request(stmt, args)))
 	return true
 }
 
 // finishLookahead forgets a lookahead that is empty, or during which the schema has changed.
 func (e *executor) finishLookahead() {
-	if len(e.n.ahead.following) == 0 || e.n.ahead.schema != e.schema {
-		e.n.ahead = lookahead{}
+	if len(e.session.ahead.following) == 0 || e.session.ahead.schema != e.schema {
+		e.session.ahead = lookahead{}
 	}
 }
 
 // execWithFollowing is like exec, and sends the statements of the lookahead along.
 func (e *executor) execWithFollowing(in storage.SQLStatement, to storage.SQLSink) (storage.SQLOutcome, error) {
-	in.Following = e.n.ahead.following
-	e.n.ahead.following = nil
+	in.Following = e.session.ahead.following
+	e.session.ahead.following = nil
 
 	done, err := e.exec(in, to)
 	if done.Ahead == 0 {
-		e.n.ahead = lookahead{}
+		e.session.ahead = lookahead{}
 	}
 	return done, err
 }
@@ -114,24 +116,24 @@ func (e *executor) lookAtScript(first *statement, rest string) {
 	defer e.finishLookahead()
 
 	for size := 0; size < inputBytes; {
-		s, _ := e.n.nextStatement(rest[size:])
-		if !e.addFollowing(s, nil) {
+		stmt, _ := e.session.nextStatement(rest[size:])
+		if !e.addFollowing(stmt, nil) {
 			return
 		}
 
-		e.n.ahead.statements = append(e.n.ahead.statements, s)
-		size += len(s.Source)
+		e.session.ahead.statements = append(e.session.ahead.statements, stmt)
+		size += len(stmt.Source)
 	}
 }
 
 // nextInScript returns the first statement of the rest of a Query.
-func (n *session) nextInScript(rest string) *statement {
-	if len(n.ahead.statements) > 0 {
-		return shift(&n.ahead.statements)
+func (s *session) nextInScript(rest string) *statement {
+	if len(s.ahead.statements) > 0 {
+		return shift(&s.ahead.statements)
 	}
 
-	s, _ := n.nextStatement(rest)
-	return s
+	stmt, _ := s.nextStatement(rest)
+	return stmt
 }
 
 // lookAtPipeline looks at the messages behind the Execute of first. next is the one that has been read
@@ -146,7 +148,7 @@ func (e *executor) lookAtPipeline(first *statement, next pgproto3.FrontendMessag
 	if next != nil && !p.add(next) {
 		return
 	}
-	for _, message := range e.n.input.arrived() {
+	for _, message := range e.session.input.arrived() {
 		if !p.add(message) {
 			return
 		}
@@ -172,59 +174,59 @@ func (p pipeline) add(message pgproto3.FrontendMessage) bool {
 	case *pgproto3.Execute:
 		bound := p.portals[m.Portal]
 		delete(p.portals, m.Portal)
-		return bound != nil && p.e.addFollowing(bound.s, bound.args)
+		return bound != nil && p.e.addFollowing(bound.stmt, bound.args)
 	}
 	return false
 }
 
 func (p pipeline) statement(name string) *statement {
-	return cmp.Or(p.statements[name], p.e.n.statements[name])
+	return cmp.Or(p.statements[name], p.e.session.statements[name])
 }
 
 func (p pipeline) parse(m *pgproto3.Parse) bool {
-	n := p.e.n
-	if len(n.statements)+len(p.statements) >= MaxPrepared || m.Name != "" && p.statement(m.Name) != nil {
+	s := p.e.session
+	if len(s.statements)+len(p.statements) >= MaxPrepared || m.Name != "" && p.statement(m.Name) != nil {
 		return false
 	}
 
-	s, err := n.statementOf(p.e.ctx, m)
-	if err != nil || !s.mayTravel() || p.e.prepare(s) != nil {
+	stmt, err := s.statementOf(p.e.ctx, m)
+	if err != nil || !stmt.mayTravel() || p.e.prepare(stmt) != nil {
 		return false
 	}
-	s.narrow(m.Name != "")
+	stmt.narrow(m.Name != "")
 
-	p.statements[m.Name] = s
-	n.ahead.statements = append(n.ahead.statements, s)
+	p.statements[m.Name] = stmt
+	s.ahead.statements = append(s.ahead.statements, stmt)
 	return true
 }
 
 func (p pipeline) bind(m *pgproto3.Bind) bool {
-	n := p.e.n
-	s := p.statement(m.PreparedStatement)
-	if s == nil || len(n.portals)+len(n.ahead.portals) >= MaxPrepared {
+	s := p.e.session
+	stmt := p.statement(m.PreparedStatement)
+	if stmt == nil || len(s.portals)+len(s.ahead.portals) >= MaxPrepared {
 		return false
 	}
 
-	bound, err := n.newPortal(s, m)
+	bound, err := s.newPortal(stmt, m)
 	if err != nil {
 		return false
 	}
 
 	p.portals[m.DestinationPortal] = bound
-	n.ahead.portals = append(n.ahead.portals, bound)
+	s.ahead.portals = append(s.ahead.portals, bound)
 	return true
 }
 
 // answerFromLookahead answers a Parse or a Bind whose work is done, and reports whether message is one.
-func (n *session) answerFromLookahead(message pgproto3.FrontendMessage) bool {
-	if m, ok := message.(*pgproto3.Parse); ok && len(n.ahead.statements) > 0 {
-		n.statements[m.Name] = shift(&n.ahead.statements)
-		n.send(&pgproto3.ParseComplete{})
+func (s *session) answerFromLookahead(message pgproto3.FrontendMessage) bool {
+	if m, ok := message.(*pgproto3.Parse); ok && len(s.ahead.statements) > 0 {
+		s.statements[m.Name] = shift(&s.ahead.statements)
+		s.send(&pgproto3.ParseComplete{})
 		return true
 	}
 
-	if m, ok := message.(*pgproto3.Bind); ok && len(n.ahead.portals) > 0 {
-		n.openPortal(m.DestinationPortal, shift(&n.ahead.portals))
+	if m, ok := message.(*pgproto3.Bind); ok && len(s.ahead.portals) > 0 {
+		s.openPortal(m.DestinationPortal, shift(&s.ahead.portals))
 		return true
 	}
 	return false

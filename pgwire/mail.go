@@ -40,7 +40,7 @@ func mailTable(view storage.MailView, exact bool) *schema.Table {
 
 // listedMailView implements [catalog.Session.Mail].
 func (e *executor) listedMailView(name string) *schema.Table {
-	if e.n.database != storage.MailDatabase || !e.n.databaseIsPostgreSQL() {
+	if e.session.database != storage.MailDatabase || !e.session.databaseIsPostgreSQL() {
 		return nil
 	}
 	return e.mailView(name)
@@ -49,7 +49,7 @@ func (e *executor) listedMailView(name string) *schema.Table {
 func (e *executor) mailView(name string) *schema.Table {
 	for _, view := range append(storage.MailViews(), helpView) {
 		if strings.EqualFold(view.Name, name) {
-			return mailTable(view, e.n.databaseIsPostgreSQL())
+			return mailTable(view, e.session.databaseIsPostgreSQL())
 		}
 	}
 	return nil

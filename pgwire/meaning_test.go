@@ -112,7 +112,7 @@ func TestLongPrepared(t *testing.T) {
 		{"WITH w AS (SELECT 1) INSERT INTO t (ok) VALUES ('yes')", "INSERT 0 1"},
 		{"SELECT id FROM t WHERE ok FOR UPDATE", "SELECT 2"},
 	} {
-		must(c.Prepare(t.Context(), "", strings.Repeat(" ", keptTree)+step[0], nil))
+		must(c.Prepare(t.Context(), "", strings.Repeat(" ", maxTreeText)+step[0], nil))
 		for range 2 {
 			r := c.ExecPrepared(t.Context(), "", nil, nil, nil).Read()
 			if r.CommandTag.String() != step[1] {
@@ -142,7 +142,7 @@ func TestRebuild(t *testing.T) {
 	}
 
 	must(f.store.GrantDatabase(t.Context(), "shop", "bob@example.org", "write"))
-	bob := f.opened("bob")
+	bob := f.connectWhenAdmitted("bob")
 	defer bob.Close(t.Context())
 
 	for _, sql := range []string{"ALTER TABLE t ALTER a DROP DEFAULT", "DROP TABLE t CASCADE"} {

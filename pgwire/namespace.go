@@ -11,16 +11,16 @@ import (
 
 // SearchPath implements [pgddl.Session].
 func (e *executor) SearchPath() string {
-	path, _ := pgsetting.Value(e.n.settings, "search_path")
+	path, _ := pgsetting.Value(e.session.settings, "search_path")
 	return path
 }
 
 // currentSchemas implements current_schemas.
 func (e *executor) currentSchemas(implicit bool) []string {
-	s := pgsql.Must(e.catalog.Schema())
-	searched := s.Path.Searched
-	if e.n.dumping() {
-		searched = withExtensions(s)
+	current := pgsql.Must(e.catalog.Schema())
+	searched := current.Path.Searched
+	if e.session.dumping() {
+		searched = withExtensions(current)
 	}
 
 	if implicit {
@@ -31,10 +31,10 @@ func (e *executor) currentSchemas(implicit bool) []string {
 
 // withExtensions returns the search path that pg_dump writes into its output. Definitions name the types
 // and functions of extensions without their schemas.
-func withExtensions(s *schema.Schema) []string {
-	searched := slices.Clone(s.Path.Searched)
-	for _, n := range pgsql.Must(s.Notes(schema.ExtensionNote)) {
-		if s.Path.Exists(n.Value) && !slices.Contains(searched, n.Value) {
+func withExtensions(current *schema.Schema) []string {
+	searched := slices.Clone(current.Path.Searched)
+	for _, n := range pgsql.Must(current.Notes(schema.ExtensionNote)) {
+		if current.Path.Exists(n.Value) && !slices.Contains(searched, n.Value) {
 			searched = append(searched, n.Value)
 		}
 	}
@@ -47,9 +47,9 @@ func namesCurrentSchema(t syntax.Token) bool { return t.Is("current_schema") }
 
 // SetPath implements [plpgsql.Host].
 func (p *procedure) SetPath(path string) (restore func()) {
-	n, before := p.e.n, p.e.SearchPath()
-	n.settings = with(n.settings, "search_path", path)
-	return func() { n.settings = with(n.settings, "search_path", before) }
+	s, before := p.e.session, p.e.SearchPath()
+	s.settings = with(s.settings, "search_path", path)
+	return func() { s.settings = with(s.settings, "search_path", before) }
 }
 
 // namesPath reports whether a token of SET names the search path.

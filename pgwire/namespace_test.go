@@ -70,19 +70,19 @@ func TestViolationNamesItsSchema(t *testing.T) {
 	}
 }
 
-// upgrading is a store that reports another feature level.
-type upgrading struct {
+// storeAtLevel is a store that reports another feature level.
+type storeAtLevel struct {
 	*storage.Store
 	level atomic.Int64
 }
 
-func (u *upgrading) Level() int { return int(u.level.Load()) }
+func (u *storeAtLevel) Level() int { return int(u.level.Load()) }
 
 // Earlier releases keep all objects in one schema, which need not be public.
 func TestSchemaOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	f := newFixtureIn(t, "postgresql")
-	store := &upgrading{Store: f.store}
+	store := &storeAtLevel{Store: f.store}
 	f.server.cfg.Databases = store
 	c := f.open("")
 	store.level.Store(namespace.Level - 1)

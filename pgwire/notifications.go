@@ -29,17 +29,17 @@ type notifications struct {
 }
 
 // openOwn opens a session for the server's own statements.
-func (s *Server) openOwn(ctx context.Context, name string, c storage.Consistency) (storage.SQLSession, error) {
-	return s.cfg.Databases.OpenSQL(ctx, storage.SQLUser{Operator: true, Untranslated: true}, name, c)
+func (srv *Server) openOwn(ctx context.Context, name string, c storage.Consistency) (storage.SQLSession, error) {
+	return srv.cfg.Databases.OpenSQL(ctx, storage.SQLUser{Operator: true, Untranslated: true}, name, c)
 }
 
 // provideNotifications creates the table of notifications, which the session's user may not.
-func (n *session) provideNotifications(ctx context.Context) error {
-	if _, err := n.sql.Describe(ctx, "SELECT 1 FROM "+sqlfunc.NotificationTable); database.StateOf(err) != "42P01" {
+func (s *session) provideNotifications(ctx context.Context) error {
+	if _, err := s.sql.Describe(ctx, "SELECT 1 FROM "+sqlfunc.NotificationTable); database.StateOf(err) != "42P01" {
 		return err
 	}
 
-	own, err := n.server.openOwn(ctx, n.database, storage.ConsistencySession)
+	own, err := s.server.openOwn(ctx, s.database, storage.ConsistencySession)
 	if err != nil {
 		return err
 	}
@@ -51,13 +51,13 @@ func (n *session) provideNotifications(ctx context.Context) error {
 	}
 
 	_, err = own.Transaction(ctx, steps)
-	n.executor.schema = nil
+	s.executor.schema = nil
 	return err
 }
 
 // lastNotification returns the rowid of a database's newest notification, or 0.
-func (s *Server) lastNotification(ctx context.Context, name string, c storage.Consistency) (int64, error) {
-	own, err := s.openOwn(ctx, name, c)
+func (srv *Server) lastNotification(ctx context.Context, name string, c storage.Consistency) (int64, error) {
+	own, err := srv.openOwn(ctx, name, c)
 	if err != nil {
 		return 0, err
 	}
@@ -72,46 +72,46 @@ func (s *Server) lastNotification(ctx context.Context, name string, c storage.Co
 }
 
 // watch starts or stops waking a session when its database has new notifications.
-func (s *Server) watch(n *session, on bool) {
-	all := &s.notifications
+func (srv *Server) watch(s *session, on bool) {
+	all := &srv.notifications
 	all.mu.Lock()
 	defer all.mu.Unlock()
 
 	if !on {
-		delete(all.listeners[n.database], n)
+		delete(all.listeners[s.database], s)
 		return
 	}
 
-	if all.listeners[n.database] == nil {
-		all.listeners[n.database] = map[*session]bool{}
-		go s.wakeListeners(n.database)
+	if all.listeners[s.database] == nil {
+		all.listeners[s.database] = map[*session]bool{}
+		go srv.wakeListeners(s.database)
 	}
-	all.listeners[n.database][n] = true
+	all.listeners[s.database][s] = true
 }
 
 // wakeListeners runs while a database has listeners.
-func (s *Server) wakeListeners(name string) {
+func (srv *Server) wakeListeners(name string) {
 	tick := time.NewTicker(notificationPoll)
 	defer tick.Stop()
 
 	for range tick.C {
-		listeners := s.listenersOf(name)
+		listeners := srv.listenersOf(name)
 		if listeners == nil {
 			return
 		}
 
-		last, _ := s.lastNotification(s.ctx, name, storage.ConsistencyLocal) // on an error, try again
-		for _, n := range listeners {
-			if n.listener.read.Load() < last {
-				n.wake()
+		last, _ := srv.lastNotification(srv.ctx, name, storage.ConsistencyLocal) // on an error, try again
+		for _, s := range listeners {
+			if s.listener.read.Load() < last {
+				s.wake()
 			}
 		}
 	}
 }
 
 // listenersOf returns the listeners of a database. If there are none, it forgets the database.
-func (s *Server) listenersOf(name string) []*session {
-	all := &s.notifications
+func (srv *Server) listenersOf(name string) []*session {
+	all := &srv.notifications
 	all.mu.Lock()
 	defer all.mu.Unlock()
 
@@ -122,8 +122,8 @@ func (s *Server) listenersOf(name string) []*session {
 }
 
 // pruneNotifications makes sure that a database's notifications are deleted when they are old.
-func (s *Server) pruneNotifications(name string) {
-	all := &s.notifications
+func (srv *Server) pruneNotifications(name string) {
+	all := &srv.notifications
 	all.mu.Lock()
 	defer all.mu.Unlock()
 
@@ -131,9 +131,9 @@ func (s *Server) pruneNotifications(name string) {
 	all.pruning[name] = true
 	if !running {
 		go func() {
-			for s.pruneAgain(name) {
-				if err := s.prune(name); err != nil && s.ctx.Err() == nil {
-					s.cfg.Logger.Warn("cannot delete old notifications", "database", name, "error", err)
+			for srv.pruneAgain(name) {
+				if err := srv.prune(name); err != nil && srv.ctx.Err() == nil {
+					srv.cfg.Logger.Warn("cannot delete old notifications", "database", name, "error", err)
 				}
 			}
 		}()
@@ -142,8 +142,8 @@ func (s *Server) pruneNotifications(name string) {
 
 // pruneAgain reports whether there were notifications since it was last called. If not, it forgets
 // the database.
-func (s *Server) pruneAgain(name string) bool {
-	all := &s.notifications
+func (srv *Server) pruneAgain(name string) bool {
+	all := &srv.notifications
 	all.mu.Lock()
 	defer all.mu.Unlock()
 
@@ -161,13 +161,13 @@ const deleteNotifications = "DELETE FROM " + sqlfunc.NotificationTable + " WHERE
 	"rowid FROM " + sqlfunc.NotificationTable + " WHERE rowid < ? ORDER BY rowid LIMIT 1000)"
 
 // prune waits for notificationLife, and deletes the notifications that existed before.
-func (s *Server) prune(name string) error {
-	last, err := s.lastNotification(s.ctx, name, storage.ConsistencyLocal)
+func (srv *Server) prune(name string) error {
+	last, err := srv.lastNotification(srv.ctx, name, storage.ConsistencyLocal)
 	if err != nil {
 		return err
 	}
 
-	own, err := s.openOwn(s.ctx, name, storage.ConsistencySession)
+	own, err := srv.openOwn(srv.ctx, name, storage.ConsistencySession)
 	if err != nil {
 		return err
 	}
@@ -175,13 +175,13 @@ func (s *Server) prune(name string) error {
 
 	select {
 	case <-time.After(notificationLife):
-	case <-s.ctx.Done():
+	case <-srv.ctx.Done():
 		return nil
 	}
 
 	for {
 		in := storage.SQLStatement{SQL: deleteNotifications, Args: []storage.SQLValue{last}}
-		if done, _, err := own.Run(s.ctx, in, &storage.SQLRows{}); err != nil || done.Changed == 0 {
+		if done, _, err := own.Run(srv.ctx, in, &storage.SQLRows{}); err != nil || done.Changed == 0 {
 			return err
 		}
 	}

@@ -9,16 +9,16 @@ var writeVerbs = syntax.NewKeywords("INSERT UPDATE DELETE")
 // leader refuses a write that was translated for an outdated schema, and it is then translated again.
 //
 // It is not for prepared statements: their parameters and columns keep the types that were first described.
-func (e *executor) readOptimistically(s *statement) (*translation, error) {
-	e.optimistic = writeVerbs.Has(s.Verb) && e.schema.IsPostgreSQL()
+func (e *executor) readOptimistically(stmt *statement) (*translation, error) {
+	e.optimistic = writeVerbs.Has(stmt.Verb) && e.schema.IsPostgreSQL()
 	defer func() { e.optimistic = false }()
 
-	return e.read(s)
+	return e.read(stmt)
 }
 
 // schemaArrival returns the arrival for which a query about the schema must have caught up.
 func (e *executor) schemaArrival() uint64 {
-	arrival := e.n.arrival.Load()
+	arrival := e.session.arrival.Load()
 	if e.optimistic {
 		return min(arrival, 1) // the session has caught up since its first input
 	}

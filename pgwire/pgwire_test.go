@@ -226,7 +226,7 @@ func TestTooManyConnections(t *testing.T) {
 		}
 	}
 
-	third := f.opened("bob")
+	third := f.connectWhenAdmitted("bob")
 	defer third.Close(t.Context())
 
 	if _, err := f.connect("bob", "shop", ""); state(err) != "53300" {
@@ -234,12 +234,12 @@ func TestTooManyConnections(t *testing.T) {
 	}
 
 	first.Close(t.Context())
-	again := f.opened("ann")
+	again := f.connectWhenAdmitted("ann")
 	again.Close(t.Context())
 }
 
-// opened connects as soon as the server has a place.
-func (f *fixture) opened(user string) (c *pgx.Conn) {
+// connectWhenAdmitted connects as soon as the server has a place.
+func (f *fixture) connectWhenAdmitted(user string) (c *pgx.Conn) {
 	f.t.Helper()
 	await.Success(f.t, "a connection is free", func() (err error) {
 		if c, err = f.connect(user, "shop", ""); err != nil && state(err) != "53300" {

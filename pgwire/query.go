@@ -19,36 +19,36 @@ import (
 // triggerVerbs are the keywords that may follow a semicolon inside CREATE TRIGGER.
 var triggerVerbs = syntax.NewKeywords("SELECT VALUES WITH INSERT REPLACE UPDATE DELETE END")
 
-// simple answers a Query message by running its statements in order.
-func (n *session) simple(ctx context.Context, sql string) error {
-	first := n.pending == ""
+// simpleQuery answers a Query message by running its statements in order.
+func (s *session) simpleQuery(ctx context.Context, sql string) error {
+	first := s.partialTrigger == ""
 	stray := !first && syntax.Verb(sql) != "" && !triggerVerbs.Has(syntax.Verb(sql))
-	sql, n.pending = n.pending+sql, ""
-	s, rest := n.nextStatement(sql)
+	sql, s.partialTrigger = s.partialTrigger+sql, ""
+	stmt, rest := s.nextStatement(sql)
 
-	switch open := s.Open && !n.databaseIsPostgreSQL(); {
+	switch open := stmt.Open && !s.databaseIsPostgreSQL(); {
 	case open && stray:
 		return &storage.SQLError{State: "42601", Hint: "end its body with END;",
 			Message: "an earlier CREATE TRIGGER is not complete, so nothing since then has run"}
 	case open && len(sql) < maxPending: // psql cuts a trigger at its semicolons
-		if first && n.settings["application_name"] != "psql" {
-			n.notice("01000", "CREATE TRIGGER is not complete: nothing runs until its END; arrives")
+		if first && s.settings["application_name"] != "psql" {
+			s.notice("01000", "CREATE TRIGGER is not complete: nothing runs until its END; arrives")
 		}
-		n.pending = sql + "\n"
+		s.partialTrigger = sql + "\n"
 		fallthrough
-	case s.Verb == "":
-		n.send(&pgproto3.EmptyQueryResponse{})
+	case stmt.Verb == "":
+		s.send(&pgproto3.EmptyQueryResponse{})
 		return nil
-	case n.databaseIsPostgreSQL() || !n.hasStatement(rest) || n.sql.Status() != 'I' || !oneTransaction(sql):
-		return n.script(ctx, sql, s)
+	case s.databaseIsPostgreSQL() || !s.hasStatement(rest) || s.sql.Status() != 'I' || !oneTransaction(sql):
+		return s.runScript(ctx, sql, stmt)
 	}
 
-	if err := n.in(ctx).do("BEGIN"); err != nil {
+	if err := s.executorFor(ctx).do("BEGIN"); err != nil {
 		return err
 	}
 
-	err := n.script(ctx, sql, s)
-	return n.in(ctx).end(err)
+	err := s.runScript(ctx, sql, stmt)
+	return s.executorFor(ctx).end(err)
 }
 
 // oneTransaction reports whether a batch can run as one transaction, that is, whether it has no
@@ -62,78 +62,78 @@ func oneTransaction(sql string) bool {
 	return true
 }
 
-// script runs the statements of a Query, given the first.
-func (n *session) script(ctx context.Context, sql string, s *statement) error {
+// runScript runs the statements of a Query, given the first.
+func (s *session) runScript(ctx context.Context, sql string, stmt *statement) error {
 	for at := 0; ; {
-		rest := sql[at+len(s.Source):]
-		more := n.hasStatement(rest)
-		n.settle()
-		if more && n.mayBegin(s) {
-			if err := n.beginImplicit(ctx); err != nil {
+		rest := sql[at+len(stmt.Source):]
+		more := s.hasStatement(rest)
+		s.cleanUpTransaction()
+		if more && s.mayBegin(stmt) {
+			if err := s.beginImplicit(ctx); err != nil {
 				return err
 			}
 		}
 		if more {
-			n.in(ctx).lookAtScript(s, rest)
+			s.executorFor(ctx).lookAtScript(stmt, rest)
 		}
-		tag, err := n.run(ctx, s, nil, &stream{n: n})
+		tag, err := s.run(ctx, stmt, nil, &stream{session: s})
 		if err != nil {
 			return mapOffset(err, func(offset int) int {
 				return offset + utf8.RuneCountInString(sql[:at])
 			})
 		}
-		n.complete(tag)
+		s.complete(tag)
 		if !more {
 			return nil
 		}
 
-		at += len(s.Source)
-		s = n.nextInScript(rest)
+		at += len(stmt.Source)
+		stmt = s.nextInScript(rest)
 	}
 }
 
 // run runs a statement and returns its command tag.
-func (n *session) run(ctx context.Context, s *statement, args []storage.SQLValue, out *stream) (
+func (s *session) run(ctx context.Context, stmt *statement, args []storage.SQLValue, out *stream) (
 	tag string, err error) {
-	ctx, cancel := n.limited(ctx)
+	ctx, cancel := s.withStatementTimeout(ctx)
 	defer cancel()
 
-	n.recordQuery(s.Source)
-	if s, err = n.expand(s); err != nil {
+	s.recordQuery(stmt.Source)
+	if stmt, err = s.expand(stmt); err != nil {
 		return "", err
 	}
 
-	if begins := s.Verb == "BEGIN" || s.Verb == "START"; begins && n.databaseIsPostgreSQL() && !n.block.implicit &&
-		n.sql.Status() == 'T' {
-		n.notice("25001", "there is already a transaction in progress")
-		_, err := n.controlBlock(s)
+	if begins := stmt.Verb == "BEGIN" || stmt.Verb == "START"; begins && s.databaseIsPostgreSQL() && !s.block.implicit &&
+		s.sql.Status() == 'T' {
+		s.notice("25001", "there is already a transaction in progress")
+		_, err := s.controlBlock(stmt)
 		return "BEGIN", err
-	} else if n.block.implicit && transactionVerbs.Has(s.Verb) {
-		if done, err := n.controlBlock(s); done {
+	} else if s.block.implicit && transactionVerbs.Has(stmt.Verb) {
+		if done, err := s.controlBlock(stmt); done {
 			return "BEGIN", err
 		}
 	}
 
-	if s.isCommand() {
-		return n.runCommand(ctx, s, out)
+	if stmt.isCommand() {
+		return s.runCommand(ctx, stmt, out)
 	}
-	return n.in(ctx).run(s, args, out)
+	return s.executorFor(ctx).run(stmt, args, out)
 }
 
-func (n *session) complete(tag string) { n.send(&pgproto3.CommandComplete{CommandTag: []byte(tag)}) }
+func (s *session) complete(tag string) { s.send(&pgproto3.CommandComplete{CommandTag: []byte(tag)}) }
 
 // stream is a sink that sends rows as they come.
 type stream struct {
-	n       *session
-	columns []bind.Column // as described to the client
-	formats []int16
-	quiet   bool // omit RowDescription; the client uses Describe
-	count   int64
-	message pgproto3.DataRow
-	scratch []byte
-	most    int64 // rows to send; 0: all
-	keep    *held // receives the rows beyond most
-	local   sink  // if set, receives the result instead of the connection
+	session  *session
+	columns  []bind.Column // as described to the client
+	formats  []int16
+	quiet    bool // omit RowDescription; the client uses Describe
+	count    int64
+	message  pgproto3.DataRow
+	scratch  []byte
+	maxRows  int64     // rows to send; 0: all
+	overflow *heldRows // receives the rows beyond most
+	local    sink      // if set, receives the result instead of the connection
 }
 
 func (s *stream) begin(columns []bind.Column) error {
@@ -145,7 +145,7 @@ func (s *stream) begin(columns []bind.Column) error {
 		s.columns = columns
 	}
 	if !s.quiet {
-		s.n.send(description(s.columns, s.formats))
+		s.session.send(description(s.columns, s.formats))
 	}
 	return nil
 }
@@ -154,8 +154,8 @@ func (s *stream) row(row []storage.SQLValue) (err error) {
 	if s.local != nil {
 		return s.local.row(row)
 	}
-	if s.most > 0 && s.count >= s.most {
-		return s.keep.put(row)
+	if s.maxRows > 0 && s.count >= s.maxRows {
+		return s.overflow.put(row)
 	}
 
 	s.count++
@@ -181,12 +181,12 @@ func (s *stream) row(row []storage.SQLValue) (err error) {
 		}
 
 		t, format := s.columns[i].Type, formatOf(s.formats, i)
-		if err := s.n.checkWidth(s.columns[i], v, format); err != nil {
+		if err := s.session.checkWidth(s.columns[i], v, format); err != nil {
 			return err
 		}
 
 		if format == formatText {
-			v, t = s.n.styled(v, t)
+			v, t = s.session.styled(v, t)
 		}
 
 		if b, err = encode(b, v, t, format); err != nil {
@@ -198,13 +198,13 @@ func (s *stream) row(row []storage.SQLValue) (err error) {
 	if size > largeRow {
 		s.message.Values = nil
 		s.scratch = nil
-		return s.n.writeRow(values)
+		return s.session.writeRow(values)
 	}
 
 	s.message.Values = values
 	s.scratch = b
-	s.n.send(&s.message)
-	return s.n.sized(len(b) + 8*len(row))
+	s.session.send(&s.message)
+	return s.session.flushIfFull(len(b) + 8*len(row))
 }
 
 // largeRow is the size above which a row is written directly and its buffer is not reused.
@@ -219,7 +219,7 @@ func encodedSize(row []storage.SQLValue, columns []bind.Column) (size int) {
 }
 
 // writeRow flushes the buffer and writes a DataRow directly to the connection.
-func (n *session) writeRow(values [][]byte) error {
+func (s *session) writeRow(values [][]byte) error {
 	message := net.Buffers{nil}
 	size := 6
 	for _, v := range values {
@@ -232,12 +232,12 @@ func (n *session) writeRow(values [][]byte) error {
 	}
 
 	message[0] = wire.AppendUint16(wire.AppendUint32([]byte{'D'}, uint32(size)), uint16(len(values)))
-	if err := n.flush(); err != nil {
+	if err := s.flush(); err != nil {
 		return err
 	}
 
-	_, err := message.WriteTo(n.conn)
-	return n.closeOnFailure(err)
+	_, err := message.WriteTo(s.conn)
+	return s.closeOnFailure(err)
 }
 
 // description returns the RowDescription for columns, or NoData if columns is nil.

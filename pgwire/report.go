@@ -26,7 +26,7 @@ func (e *executor) applyReport(r *sqlfunc.Report) {
 }
 
 // raiseNotices sends the notices of a statement, which are in its report or else in its error.
-func (n *session) raiseNotices(r *sqlfunc.Report, err error) {
+func (s *session) raiseNotices(r *sqlfunc.Report, err error) {
 	var notices []sqlfunc.Notice
 	if failure, ok := errors.AsType[*storage.SQLError](err); ok && failure.Report != nil {
 		notices = failure.Report.Notices
@@ -36,7 +36,7 @@ func (n *session) raiseNotices(r *sqlfunc.Report, err error) {
 	}
 
 	for _, notice := range notices {
-		n.raise(notice)
+		s.raise(notice)
 	}
 }
 
@@ -44,13 +44,13 @@ func (n *session) raiseNotices(r *sqlfunc.Report, err error) {
 var severities = []string{"DEBUG", "LOG", "NOTICE", "WARNING", "ERROR", "INFO"}
 
 // raise sends a message of RAISE, unless client_min_messages hides it.
-func (n *session) raise(m sqlfunc.Notice) {
-	least := strings.ToUpper(strings.TrimRight(cmp.Or(n.settings["client_min_messages"], "notice"), "12345"))
+func (s *session) raise(m sqlfunc.Notice) {
+	least := strings.ToUpper(strings.TrimRight(cmp.Or(s.settings["client_min_messages"], "notice"), "12345"))
 	if slices.Index(severities, m.Severity) < slices.Index(severities, least) {
 		return
 	}
 
-	n.send(&pgproto3.NoticeResponse{Severity: m.Severity, SeverityUnlocalized: m.Severity, Code: m.State,
+	s.send(&pgproto3.NoticeResponse{Severity: m.Severity, SeverityUnlocalized: m.Severity, Code: m.State,
 		Message: m.Message, Detail: m.Detail, Hint: m.Hint})
-	_ = n.sized(100 + len(m.Message) + len(m.Detail) + len(m.Hint)) // the next write fails too
+	_ = s.flushIfFull(100 + len(m.Message) + len(m.Detail) + len(m.Hint)) // the next write fails too
 }

@@ -10,7 +10,7 @@ func TestDropSchema(t *testing.T) {
 	f.must(owner.Exec(ctx, "CREATE VIRTUAL TABLE words USING fts5(a); CREATE TABLE t (a)"))
 	must(f.store.GrantDatabase(ctx, "shop", "bob@example.org", "write"))
 	const drop = "DROP SCHEMA public CASCADE"
-	writer := f.opened("bob")
+	writer := f.connectWhenAdmitted("bob")
 	defer writer.Close(ctx)
 
 	if _, err := writer.Exec(ctx, drop); state(err) != "42501" {

@@ -24,11 +24,11 @@ import (
 
 // procedure is the [plpgsql.Host] of such a statement.
 type procedure struct {
-	e           *executor
-	interpreter *plpgsql.Interpreter
-	own         bool // the statement began the transaction itself
-	until       time.Time
-	memory      database.Reservation
+	e               *executor
+	interpreter     *plpgsql.Interpreter
+	ownsTransaction bool // the statement began the transaction itself
+	until           time.Time
+	memory          database.Reservation
 }
 
 // interpret calls f within a transaction.
@@ -37,7 +37,7 @@ func (e *executor) interpret(f func(*plpgsql.Interpreter) error) error {
 		return f(e.procedure.interpreter)
 	}
 
-	p := &procedure{e: e, own: e.n.sql.Status() == database.TxIdle}
+	p := &procedure{e: e, ownsTransaction: e.session.sql.Status() == database.TxIdle}
 	p.extend()
 	p.interpreter, e.procedure = plpgsql.New(p), p
 	defer func(ctx context.Context) { e.procedure, e.ctx = nil, ctx }(e.ctx)
@@ -45,7 +45,7 @@ func (e *executor) interpret(f func(*plpgsql.Interpreter) error) error {
 	e.ctx = mailview.Without(e.ctx)
 	defer p.memory.Release()
 
-	if !p.own {
+	if !p.ownsTransaction {
 		return f(p.interpreter)
 	}
 	if err := e.do("BEGIN"); err != nil {
@@ -73,7 +73,7 @@ func (e *executor) doBlock(tree *syntax.Tree) (err error) {
 		}
 	}
 
-	e.outdated()
+	e.refreshSchema()
 	err = e.interpret(func(in *plpgsql.Interpreter) error { return in.Do(body.Value()) })
 	if failure, ok := err.(*pgsql.Error); ok {
 		return routine.InBody(failure, body)
@@ -82,27 +82,27 @@ func (e *executor) doBlock(tree *syntax.Tree) (err error) {
 }
 
 // callRoutine runs a statement whose plan has a [routine.Call].
-func (e *executor) callRoutine(s *statement, args []storage.SQLValue, out *result) (tag string, err error) {
-	if e.outdated() {
+func (e *executor) callRoutine(stmt *statement, args []storage.SQLValue, out *result) (tag string, err error) {
+	if e.refreshSchema() {
 		return "", errStale
 	}
 
 	var rows [][]any
 	err = e.interpret(func(in *plpgsql.Interpreter) (err error) {
-		rows, err = in.Call(s.Call, args, s.Params)
+		rows, err = in.Call(stmt.Call, args, stmt.Params)
 		return err
 	})
-	if err != nil || s.Columns == nil {
+	if err != nil || stmt.Columns == nil {
 		return "CALL", err
 	}
 
-	out.names = s.callColumns()
+	out.names = stmt.callColumns()
 	for _, row := range rows {
 		if err := out.Row(row); err != nil {
 			return "", err
 		}
 	}
-	return s.tag(storage.SQLOutcome{Rows: out.count}), nil
+	return stmt.tag(storage.SQLOutcome{Rows: out.count}), nil
 }
 
 func (t *translation) callColumns() (columns []storage.SQLColumn) {
@@ -114,8 +114,8 @@ func (t *translation) callColumns() (columns []storage.SQLColumn) {
 
 // Env implements [plpgsql.Host].
 func (p *procedure) Env() (bind.Env, error) {
-	s, err := p.e.Schema()
-	return bind.Env{Schema: s, Dialect: pgsql.PostgreSQL, Zone: p.e.Zone(), Constants: p.e.n.constants,
+	current, err := p.e.Schema()
+	return bind.Env{Schema: current, Dialect: pgsql.PostgreSQL, Zone: p.e.Zone(), Constants: p.e.session.constants,
 		System: p.e.catalog}, err
 }
 
@@ -133,10 +133,10 @@ func (f rowSink) row(values []storage.SQLValue) error {
 
 // Run implements [plpgsql.Host].
 func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error) (int64, error) {
-	s, ok := in.Prepared.(*statement)
+	stmt, ok := in.Prepared.(*statement)
 	if !ok {
-		s = p.e.n.newStatement(in.Text)
-		s.given, s.params, in.Prepared = in.Params, in.Params, s
+		stmt = p.e.session.newStatement(in.Text)
+		stmt.declaredParams, stmt.params, in.Prepared = in.Params, in.Params, stmt
 	}
 	if !strings.Contains(in.Text, "$") {
 		args = nil
@@ -144,10 +144,10 @@ func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error
 
 	var tag string
 	err := p.Err()
-	if err == nil && s.isCommand() {
-		_, err = p.e.n.runCommand(p.e.ctx, s, &stream{n: p.e.n})
+	if err == nil && stmt.isCommand() {
+		_, err = p.e.session.runCommand(p.e.ctx, stmt, &stream{session: p.e.session})
 	} else if err == nil {
-		tag, err = p.e.run(s, args, rowSink(row))
+		tag, err = p.e.run(stmt, args, rowSink(row))
 	}
 
 	return countOf(tag), mapOffset(err, func(int) int { return 0 })
@@ -171,14 +171,14 @@ func (p *procedure) Undoable(f func() error) error {
 
 // End implements [plpgsql.Host].
 func (p *procedure) End(verb string) error {
-	if !p.own {
+	if !p.ownsTransaction {
 		return plpgsql.ErrTermination
 	}
 	if err := p.e.do(verb); err != nil {
 		return err
 	}
 
-	p.e.n.settle()
+	p.e.session.cleanUpTransaction()
 	p.extend()
 	return p.e.do("BEGIN")
 }
@@ -193,7 +193,7 @@ func (p *procedure) Explain(err error) *pgsql.Error {
 }
 
 // Notify implements [plpgsql.Host].
-func (p *procedure) Notify(notice sqlfunc.Notice) { p.e.n.raise(notice) }
+func (p *procedure) Notify(notice sqlfunc.Notice) { p.e.session.raise(notice) }
 
 // Reserve implements [plpgsql.Host].
 func (p *procedure) Reserve(bytes int64) error { return p.memory.Take(bytes) }

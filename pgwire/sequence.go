@@ -9,19 +9,19 @@ import (
 	"trivet/storage"
 )
 
-// drawn is the last sequence value that a session obtained.
-type drawn struct {
+// sequenceValue is the last sequence value that a session obtained.
+type sequenceValue struct {
 	of       string // the table with the serial column, or else the sequence; empty: none
 	value    int64
 	inserted bool // the value is last_insert_rowid(), which a replay may change until it is read
 }
 
 // noteDrawn keeps track of what a statement does to last_insert_rowid().
-func (e *executor) noteDrawn(s *statement, tag string, done storage.SQLOutcome) {
-	if s.Counts != "" && done.Changed > 0 {
-		e.drawn = drawn{of: s.Counts, inserted: true}
+func (e *executor) noteDrawn(stmt *statement, tag string, done storage.SQLOutcome) {
+	if stmt.Counts != "" && done.Changed > 0 {
+		e.drawn = sequenceValue{of: stmt.Counts, inserted: true}
 	} else if strings.HasPrefix(tag, "INSERT") && e.drawn.inserted {
-		e.drawn = drawn{}
+		e.drawn = sequenceValue{}
 	}
 }
 
@@ -41,7 +41,7 @@ func (e *executor) LastValue(q *schema.Sequence) (int64, error) {
 func (e *executor) NextValue(q schema.Sequence) (int64, error) {
 	value, err := e.count(q, nil)
 	if err == nil {
-		e.drawn = drawn{of: cmp.Or(q.Table, q.Name), value: value}
+		e.drawn = sequenceValue{of: cmp.Or(q.Table, q.Name), value: value}
 	}
 	return value, err
 }
@@ -65,11 +65,11 @@ const (
 // count sets a sequence, or increments it if to is nil. Increments take the write lock, because
 // otherwise all but one concurrent transaction would fail at COMMIT.
 func (e *executor) count(q schema.Sequence, to storage.SQLValue) (int64, error) {
-	if err := e.n.checkWritable(); err != nil {
+	if err := e.session.checkWritable(); err != nil {
 		return 0, err
 	}
 
-	e.drawn = drawn{}
+	e.drawn = sequenceValue{}
 	in := storage.SQLStatement{SQL: countInNote, Lock: to == nil,
 		Args: []storage.SQLValue{cmp.Or(q.Table, q.Name), to}}
 	if q.Table != "" {
@@ -95,11 +95,11 @@ func (e *executor) readCount(in storage.SQLStatement) (int64, error) {
 // createCounters makes SQLite create sqlite_sequence, which it does only for an AUTOINCREMENT key.
 // A dump sets sequences before any column is such a key.
 func (e *executor) createCounters() error {
-	s, err := e.Schema()
+	current, err := e.Schema()
 	if err != nil {
 		return err
 	}
-	if counters, err := s.Table("sqlite_sequence"); err != nil || counters != nil {
+	if counters, err := current.Table("sqlite_sequence"); err != nil || counters != nil {
 		return err
 	}
 

@@ -33,8 +33,8 @@ const (
 	loginTime = 30 * time.Second
 	// writeTime is the timeout for writing one buffer to a client.
 	writeTime = 30 * time.Second
-	// farewellTime is how long a terminated session has to send its final error.
-	farewellTime = time.Second
+	// finalErrorTime is how long a terminated session has to send its final error.
+	finalErrorTime = time.Second
 	// maxPending limits a CREATE TRIGGER that arrives in pieces, in bytes.
 	maxPending = 256 << 10
 	// flushAt is the number of buffered bytes that triggers a flush.
@@ -73,12 +73,12 @@ type Config struct {
 
 // Server serves PostgreSQL protocol connections.
 type Server struct {
-	cfg     Config
-	started time.Time
-	ctx     context.Context
-	stop    context.CancelFunc
-	held    sync.Map // for each account's ID, an *atomic.Int64 with the bytes of unfetched rows
-	swept   sync.Map // when each database was last searched for abandoned temporary objects
+	cfg       Config
+	started   time.Time
+	ctx       context.Context
+	stop      context.CancelFunc
+	heldBytes sync.Map // for each account's ID, an *atomic.Int64 with the bytes of unfetched rows
+	lastSweep sync.Map // when each database was last searched for abandoned temporary objects
 
 	notifications notifications
 	partsFrom     int64 // bytes from which a table may be changed in parts; only tests change it
@@ -86,7 +86,7 @@ type Server struct {
 	mu       sync.Mutex
 	sessions map[uint32]*session
 	users    map[string]int
-	next     uint32
+	lastPID  uint32
 	closing  bool
 	wait     sync.WaitGroup
 }
@@ -111,29 +111,29 @@ func New(cfg Config) *Server {
 		cfg.TLS.SessionTicketsDisabled = true
 	}
 
-	s := &Server{cfg: cfg, started: time.Now(), sessions: map[uint32]*session{},
+	srv := &Server{cfg: cfg, started: time.Now(), sessions: map[uint32]*session{},
 		users: map[string]int{}, partsFrom: storage.DefaultSQLLimits().EffectBytes}
-	s.notifications.listeners = map[string]map[*session]bool{}
-	s.notifications.pruning = map[string]bool{}
-	s.next = mathrand.Uint32N(1 << 30) // a listener knows its own notifications by their process ID
-	s.ctx, s.stop = context.WithCancel(context.Background())
-	return s
+	srv.notifications.listeners = map[string]map[*session]bool{}
+	srv.notifications.pruning = map[string]bool{}
+	srv.lastPID = mathrand.Uint32N(1 << 30) // a listener knows its own notifications by their process ID
+	srv.ctx, srv.stop = context.WithCancel(context.Background())
+	return srv
 }
 
 // errClosed is returned by Serve after Shutdown.
 var errClosed = errors.New("the server is shut down")
 
 // Serve answers the connections of l until Shutdown.
-func (s *Server) Serve(l net.Listener) error {
+func (srv *Server) Serve(l net.Listener) error {
 	defer l.Close()
 
-	stop := context.AfterFunc(s.ctx, func() { l.Close() })
+	stop := context.AfterFunc(srv.ctx, func() { l.Close() })
 	defer stop()
 
 	for {
 		conn, err := l.Accept()
 		if err != nil {
-			if s.ctx.Err() != nil {
+			if srv.ctx.Err() != nil {
 				return errClosed
 			}
 
@@ -145,80 +145,80 @@ func (s *Server) Serve(l net.Listener) error {
 			return err
 		}
 
-		s.accept(conn)
+		srv.accept(conn)
 	}
 }
 
-func (s *Server) accept(conn net.Conn) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (srv *Server) accept(conn net.Conn) {
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
 
-	if s.closing || len(s.sessions) >= 1<<20 {
+	if srv.closing || len(srv.sessions) >= 1<<20 {
 		conn.Close()
 		return
 	}
 
-	s.next++
-	n := &session{server: s, conn: conn, pid: s.next, log: s.cfg.Logger.With("remote", conn.RemoteAddr().String())}
+	srv.lastPID++
+	s := &session{server: srv, conn: conn, pid: srv.lastPID, log: srv.cfg.Logger.With("remote", conn.RemoteAddr().String())}
 	var secret [4]byte
 	rand.Read(secret[:])
-	n.secret = secret[:]
-	n.crowded = s.cfg.MaxConnections > 0 && len(s.sessions) >= s.cfg.MaxConnections
-	s.sessions[n.pid] = n
-	s.wait.Go(n.serve)
+	s.secret = secret[:]
+	s.overLimit = srv.cfg.MaxConnections > 0 && len(srv.sessions) >= srv.cfg.MaxConnections
+	srv.sessions[s.pid] = s
+	srv.wait.Go(s.serve)
 }
 
-func (s *Server) gone(n *session) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (srv *Server) removeSession(s *session) {
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
 
-	delete(s.sessions, n.pid)
-	if n.counted {
-		if s.users[n.identity.Address]--; s.users[n.identity.Address] == 0 {
-			delete(s.users, n.identity.Address)
+	delete(srv.sessions, s.pid)
+	if s.counted {
+		if srv.users[s.identity.Address]--; srv.users[s.identity.Address] == 0 {
+			delete(srv.users, s.identity.Address)
 		}
 	}
 }
 
 // admit counts a session against its user's limit, and reports whether it is within it.
-func (s *Server) admit(n *session) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (srv *Server) admit(s *session) bool {
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
 
-	if s.cfg.MaxPerUser > 0 && s.users[n.identity.Address] >= s.cfg.MaxPerUser {
+	if srv.cfg.MaxPerUser > 0 && srv.users[s.identity.Address] >= srv.cfg.MaxPerUser {
 		return false
 	}
 
-	s.users[n.identity.Address]++
-	n.counted = true
+	srv.users[s.identity.Address]++
+	s.counted = true
 	return true
 }
 
 // cancel interrupts the statement of the session with that process ID and secret (CancelRequest).
-func (s *Server) cancel(pid uint32, secret []byte) {
-	s.mu.Lock()
-	n := s.sessions[pid]
-	s.mu.Unlock()
-	if n != nil && len(secret) == 4 && binary.BigEndian.Uint32(secret) == binary.BigEndian.Uint32(n.secret) {
-		n.interrupt()
+func (srv *Server) cancel(pid uint32, secret []byte) {
+	srv.mu.Lock()
+	s := srv.sessions[pid]
+	srv.mu.Unlock()
+	if s != nil && len(secret) == 4 && binary.BigEndian.Uint32(secret) == binary.BigEndian.Uint32(s.secret) {
+		s.interrupt()
 	}
 }
 
 // Shutdown stops accepting, and ends each session with 57P01 once it is outside a transaction.
 // When ctx ends first, the transactions that are left are rolled back.
-func (s *Server) Shutdown(ctx context.Context) error {
-	s.mu.Lock()
-	s.closing = true
-	s.stop()
+func (srv *Server) Shutdown(ctx context.Context) error {
+	srv.mu.Lock()
+	srv.closing = true
+	srv.stop()
 
-	for _, n := range s.sessions {
-		n.endAfterTransaction()
+	for _, s := range srv.sessions {
+		s.endAfterTransaction()
 	}
-	s.mu.Unlock()
+	srv.mu.Unlock()
 
 	done := make(chan struct{})
 	go func() {
-		s.wait.Wait()
+		srv.wait.Wait()
 		close(done)
 	}()
 
@@ -228,14 +228,14 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 
-	s.mu.Lock()
-	for _, n := range s.sessions {
-		n.askToEnd(whyStopping)
-		n.interrupt()
-		conn := n.conn
-		defer time.AfterFunc(farewellTime, func() { conn.Close() }).Stop()
+	srv.mu.Lock()
+	for _, s := range srv.sessions {
+		s.askToEnd(whyStopping)
+		s.interrupt()
+		conn := s.conn
+		defer time.AfterFunc(finalErrorTime, func() { conn.Close() }).Stop()
 	}
-	s.mu.Unlock()
+	srv.mu.Unlock()
 
 	<-done
 	return ctx.Err()

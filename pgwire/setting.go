@@ -33,26 +33,26 @@ func with[V any](m map[string]V, key string, value V) map[string]V {
 var startupWords = syntax.NewKeywords("user database options")
 
 // adoptSettings checks the settings of the StartupMessage, and adds those that describe the session.
-func (n *session) adoptSettings() (err error) {
-	n.user = cmp.Or(n.identity.Address, n.user) // or another spelling of the login would pass a test of current_user
-	n.setConstants()
+func (s *session) adoptSettings() (err error) {
+	s.user = cmp.Or(s.identity.Address, s.user) // or another spelling of the login would pass a test of current_user
+	s.setConstants()
 
-	checked := map[string]string{pgsetting.User: n.user, pgsetting.Database: n.databaseAlias(),
-		"is_superuser": n.reported()["is_superuser"], pgsetting.Version: n.server.cfg.Version}
-	for name, value := range n.settings {
+	checked := map[string]string{pgsetting.User: s.user, pgsetting.Database: s.databaseAlias(),
+		"is_superuser": s.reportedSettings()["is_superuser"], pgsetting.Version: s.server.cfg.Version}
+	for name, value := range s.settings {
 		switch {
 		case startupWords.Has(name), strings.HasPrefix(name, "_pq_."):
 		case name == "timezone":
-			checked[name], err = n.zoneSetting(value)
+			checked[name], err = s.zoneSetting(value)
 		default:
-			checked[name], err = pgsetting.Check(name, value, n.user)
+			checked[name], err = pgsetting.Check(name, value, s.user)
 		}
 
 		if err != nil {
 			return err
 		}
 	}
-	n.settings = checked
+	s.settings = checked
 	return nil
 }
 
@@ -72,8 +72,8 @@ var spelledSettings = map[string]string{
 	"names": "client_encoding", "xmloption": "xmloption", "sessionauthorization": "session_authorization",
 }
 
-// setExactly runs SET name = value.
-func (n *session) setExactly(tokens []syntax.Token, local bool) error {
+// setPostgreSQL runs SET name = value.
+func (s *session) setPostgreSQL(tokens []syntax.Token, local bool) error {
 	at := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("=") || t.Is("TO") })
 	var name string
 	if at > 0 {
@@ -88,8 +88,8 @@ func (n *session) setExactly(tokens []syntax.Token, local bool) error {
 		return pgsql.Errorf("42601", "write SET name = value")
 	}
 	if len(tokens) == 1 && tokens[0].Is("DEFAULT") {
-		value, _ := pgsetting.Value(n.began, name)
-		return n.configure(name, value, local)
+		value, _ := pgsetting.Value(s.initialSettings, name)
+		return s.configure(name, value, local)
 	}
 
 	var value strings.Builder
@@ -108,38 +108,38 @@ func (n *session) setExactly(tokens []syntax.Token, local bool) error {
 		}
 	}
 
-	return n.configure(name, value.String(), local)
+	return s.configure(name, value.String(), local)
 }
 
-// checked returns the value to store for a setting, or an error if the session refuses it.
-func (n *session) checked(name, value string) (string, error) {
-	if name == mailview.DialectSetting && n.database == storage.MailDatabase && value != n.began[name] {
+// validateSetting returns the value to store for a setting, or an error if the session refuses it.
+func (s *session) validateSetting(name, value string) (string, error) {
+	if name == mailview.DialectSetting && s.database == storage.MailDatabase && value != s.initialSettings[name] {
 		return "", &pgsql.Error{State: "55P02", Message: name + " cannot be changed in a session",
 			Hint: "for PostgreSQL's dialect, connect to the database " + mailview.PostgreSQLDatabase}
 	}
 
 	if name == "trivet.dialect" {
-		return value, n.checkDialect(value)
-	} else if n.databaseIsPostgreSQL() {
-		return pgsetting.Check(name, value, n.user)
+		return value, s.checkDialect(value)
+	} else if s.databaseIsPostgreSQL() {
+		return pgsetting.Check(name, value, s.user)
 	} else if name == "intervalstyle" {
 		value = strings.ToLower(value)
 	}
-	return value, n.checkIgnored(name, value)
+	return value, s.checkIgnored(name, value)
 }
 
-// lasting are the settings that RESET ALL leaves alone.
-var lasting = syntax.NewKeywords("role transaction_isolation transaction_read_only transaction_deferrable")
+// keptByResetAll are the settings that RESET ALL leaves alone.
+var keptByResetAll = syntax.NewKeywords("role transaction_isolation transaction_read_only transaction_deferrable")
 
 // withDefault returns settings in which those that reset selects have their initial values.
-func (n *session) withDefault(settings map[string]string, reset func(string) bool) map[string]string {
+func (s *session) withDefault(settings map[string]string, reset func(string) bool) map[string]string {
 	settings = maps.Clone(settings)
 	for name := range settings {
-		switch began, ok := n.began[name]; {
+		switch began, ok := s.initialSettings[name]; {
 		case !reset(name):
 		case ok:
 			settings[name] = began
-		case n.databaseIsPostgreSQL() && pgsetting.Custom(name):
+		case s.databaseIsPostgreSQL() && pgsetting.Custom(name):
 			settings[name] = ""
 		default:
 			delete(settings, name)
@@ -149,21 +149,21 @@ func (n *session) withDefault(settings map[string]string, reset func(string) boo
 }
 
 // applySettings applies the calls of set_config in a statement that has succeeded.
-func (n *session) applySettings(r *sqlfunc.Report) error {
-	if n.confined && len(r.Settings) > 0 {
+func (s *session) applySettings(r *sqlfunc.Report) error {
+	if s.confined && len(r.Settings) > 0 {
 		return effectError("set_config")
 	}
 
 	for _, c := range r.Settings {
-		if c.Local && n.sql.Status() == 'I' { // its transaction has ended with the statement
-			if _, set := n.settings[c.Name]; set || !pgsetting.Custom(c.Name) {
+		if c.Local && s.sql.Status() == 'I' { // its transaction has ended with the statement
+			if _, set := s.settings[c.Name]; set || !pgsetting.Custom(c.Name) {
 				continue
 			}
 			c.Value = ""
 			c.Local = false
 		}
 
-		if err := n.configure(c.Name, c.Value, c.Local); err != nil {
+		if err := s.configure(c.Name, c.Value, c.Local); err != nil {
 			return err
 		}
 	}
@@ -171,51 +171,51 @@ func (n *session) applySettings(r *sqlfunc.Report) error {
 }
 
 // styled returns a value and the type with which to send it as text.
-func (n *session) styled(v storage.SQLValue, t types.Type) (storage.SQLValue, types.Type) {
-	if n.databaseIsPostgreSQL() || !t.Is(types.Bytea) && (!t.IsArray() || !t.Element().Is(types.Bytea)) {
-		v, t = pgsetting.Restyle(v, t, n.settings)
+func (s *session) styled(v storage.SQLValue, t types.Type) (storage.SQLValue, types.Type) {
+	if s.databaseIsPostgreSQL() || !t.Is(types.Bytea) && (!t.IsArray() || !t.Element().Is(types.Bytea)) {
+		v, t = pgsetting.Restyle(v, t, s.settings)
 	}
-	return v, t.In(n.zone())
+	return v, t.In(s.zone())
 }
 
 // followsDateStyle reports whether DateStyle affects how a type is read.
-func (n *session) followsDateStyle(t types.Type) bool {
-	return n.databaseIsPostgreSQL() && (t.IsMoment() || t.Element().IsMoment())
+func (s *session) followsDateStyle(t types.Type) bool {
+	return s.databaseIsPostgreSQL() && (t.IsMoment() || t.Element().IsMoment())
 }
 
 // monthFirst prepares a client's text to be read as a type, as DateStyle says.
-func (n *session) monthFirst(text string, t types.Type) string {
-	if n.followsDateStyle(t) {
-		return pgsetting.MonthFirst(text, n.settings)
+func (s *session) monthFirst(text string, t types.Type) string {
+	if s.followsDateStyle(t) {
+		return pgsetting.MonthFirst(text, s.settings)
 	}
 	return text
 }
 
 // checkDates refuses a definition whose dates would be read otherwise later.
-func (n *session) checkDates(tree *syntax.Tree) (err error) {
+func (s *session) checkDates(tree *syntax.Tree) (err error) {
 	for _, t := range tree.Tokens {
-		if err == nil && t.Kind == syntax.String && n.databaseIsPostgreSQL() {
-			err = pgsetting.CheckDefinition(t.Value(), n.settings)
+		if err == nil && t.Kind == syntax.String && s.databaseIsPostgreSQL() {
+			err = pgsetting.CheckDefinition(t.Value(), s.settings)
 		}
 	}
 	return err
 }
 
 // decodeParam reads a parameter as the session's settings say.
-func (n *session) decodeParam(data []byte, t types.Type, format int16) (storage.SQLValue, error) {
-	if data != nil && format == formatText && !t.IsText() && n.settings["datestyle"] != "" {
-		data = []byte(n.monthFirst(string(data), t))
+func (s *session) decodeParam(data []byte, t types.Type, format int16) (storage.SQLValue, error) {
+	if data != nil && format == formatText && !t.IsText() && s.settings["datestyle"] != "" {
+		data = []byte(s.monthFirst(string(data), t))
 	}
-	return decode(data, t.In(n.zone()), format)
+	return decode(data, t.In(s.zone()), format)
 }
 
-// announced are the settings whose changes a client is told of, besides the time zone.
-var announced = []string{"application_name", "client_encoding", "DateStyle", "IntervalStyle"}
+// announcedSettings are the settings whose changes a client is told of, besides the time zone.
+var announcedSettings = []string{"application_name", "client_encoding", "DateStyle", "IntervalStyle"}
 
 // announcedValue returns the value of one of the announced settings.
-func (n *session) announcedValue(name string) string {
-	settings, key := n.settings, strings.ToLower(name)
-	if !n.databaseIsPostgreSQL() && key != "application_name" && settings[key] != "iso_8601" {
+func (s *session) announcedValue(name string) string {
+	settings, key := s.settings, strings.ToLower(name)
+	if !s.databaseIsPostgreSQL() && key != "application_name" && settings[key] != "iso_8601" {
 		settings = nil // it is ignored
 	}
 	value, _ := pgsetting.Value(settings, key)
@@ -223,30 +223,30 @@ func (n *session) announcedValue(name string) string {
 }
 
 // announce tells the client of changed settings (ParameterStatus).
-func (n *session) announce() {
-	n.reportZone()
-	if !n.changed {
+func (s *session) announce() {
+	s.reportZone()
+	if !s.settingsChanged {
 		return
 	}
 
-	n.changed = false
-	for _, name := range announced {
-		if value := n.announcedValue(name); value != n.told[name] {
-			n.told[name] = value
-			n.send(&pgproto3.ParameterStatus{Name: name, Value: value})
+	s.settingsChanged = false
+	for _, name := range announcedSettings {
+		if value := s.announcedValue(name); value != s.sentSettings[name] {
+			s.sentSettings[name] = value
+			s.send(&pgproto3.ParameterStatus{Name: name, Value: value})
 		}
 	}
 }
 
 // limitIdling ends the session unless its client sends a message within idle_session_timeout or
 // idle_in_transaction_session_timeout.
-func (n *session) limitIdling(status byte) {
+func (s *session) limitIdling(status byte) {
 	name := "idle_in_transaction_session_timeout"
 	if status == 'I' {
 		name = "idle_session_timeout"
 	}
-	if value := n.settings[name]; n.databaseIsPostgreSQL() && value != "" && value != "0" {
+	if value := s.settings[name]; s.databaseIsPostgreSQL() && value != "" && value != "0" {
 		limit, _ := pgsetting.Duration(value) // it was checked when it was set
-		n.idling = time.AfterFunc(limit, func() { n.askToEnd("terminating connection due to " + name) })
+		s.idleTimer = time.AfterFunc(limit, func() { s.askToEnd("terminating connection due to " + name) })
 	}
 }

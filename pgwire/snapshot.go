@@ -15,34 +15,34 @@ import (
 // serializable.
 const repeatableRead = "trivet.repeatable_read"
 
-// leveled is a store that has a feature level.
-type leveled interface{ Level() int }
+// leveledStore is a store that has a feature level.
+type leveledStore interface{ Level() int }
 
-var _ leveled = (*storage.Store)(nil)
+var _ leveledStore = (*storage.Store)(nil)
 
-func (s *Server) hasLevel(level int) bool {
-	store, ok := s.cfg.Databases.(leveled)
+func (srv *Server) hasLevel(level int) bool {
+	store, ok := srv.cfg.Databases.(leveledStore)
 	return ok && store.Level() >= level
 }
 
 // declaresSnapshots reports whether REPEATABLE READ is snapshot isolation in the database.
 func (e *executor) declaresSnapshots() (bool, error) {
-	if !e.n.databaseIsPostgreSQL() || !e.n.server.hasLevel(dialect.SnapshotLevel) {
+	if !e.session.databaseIsPostgreSQL() || !e.session.server.hasLevel(dialect.SnapshotLevel) {
 		return false, nil
 	}
-	rows, err := e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: "PRAGMA application_id", Arrival: e.n.arrival.Load()})
+	rows, err := e.session.sql.Inspect(e.ctx, storage.SQLStatement{SQL: "PRAGMA application_id", Arrival: e.session.arrival.Load()})
 	return len(rows) == 1 && rows[0][0] == int64(dialect.SnapshotID), err
 }
 
 // snapshotIsolated reports whether the open transaction has a snapshot on the leader. One that is
 // READ ONLY stays on its node, where it reads the same.
 func (e *executor) snapshotIsolated() bool {
-	if isolationLevels[e.n.isolation()] || e.n.sql.Status() == database.TxIdle {
+	if isolationLevels[e.session.isolation()] || e.session.sql.Status() == database.TxIdle {
 		return false
 	}
 
-	if !e.tx.chosen && e.n.checkWritable() == nil {
-		if e.n.isolation() == "repeatable read" {
+	if !e.tx.chosen && e.session.checkWritable() == nil {
+		if e.session.isolation() == "repeatable read" {
 			e.tx.snapshot, _ = e.declaresSnapshots() // after an error, the stronger level serves
 		}
 		e.tx.validated = !e.tx.snapshot && e.locksAtAllLevels()
@@ -58,11 +58,11 @@ func takesSnapshot(in storage.SQLStatement) bool {
 }
 
 // altersIsolation reports whether the statement is an ALTER DATABASE of [repeatableRead].
-func (s *statement) altersIsolation() bool {
-	if s.Verb != "ALTER" || len(s.Text) > syntax.MaxSize {
+func (stmt *statement) altersIsolation() bool {
+	if stmt.Verb != "ALTER" || len(stmt.Text) > syntax.MaxSize {
 		return false
 	}
-	t := s.Tokens()
+	t := stmt.Tokens()
 	return len(t) > 6 && t[1].Is("DATABASE") && t[3].Is("SET") && settingName(t[4:7]) == repeatableRead
 }
 
@@ -73,15 +73,15 @@ func (e *executor) alterIsolation(tokens []syntax.Token) error {
 	switch {
 	case len(tokens) != 8 || !tokens[6].Is("=") && !tokens[6].Is("TO") || value != "snapshot" && value != "serializable":
 		return pgsql.Errorf("22023", "set %s to snapshot or serializable", repeatableRead)
-	case tokens[1].Folded() != e.n.database:
+	case tokens[1].Folded() != e.session.database:
 		return pgsql.Unsupported("ALTER DATABASE of another database", "connect to that one")
-	case !e.n.databaseIsPostgreSQL():
+	case !e.session.databaseIsPostgreSQL():
 		return pgsql.Unsupported("snapshot isolation in this dialect", "see 'trivet database convert'")
-	case !e.n.server.hasLevel(dialect.SnapshotLevel):
+	case !e.session.server.hasLevel(dialect.SnapshotLevel):
 		return pgsql.Unsupported("snapshot isolation beside an older release", "upgrade all nodes")
 	}
 
-	if err := e.n.checkWritable(); err != nil {
+	if err := e.session.checkWritable(); err != nil {
 		return err
 	}
 	return e.do(dialect.DeclareSnapshots(value == "snapshot"))

@@ -13,9 +13,9 @@ import (
 
 // receiveStartup reads exactly one untyped startup message. If the client requests a protocol later
 // than 3.2, or protocol options, it sends NegotiateProtocolVersion.
-func (n *session) receiveStartup() (pgproto3.FrontendMessage, error) {
+func (s *session) receiveStartup() (pgproto3.FrontendMessage, error) {
 	head := make([]byte, 8)
-	if _, err := io.ReadFull(n.conn, head); err != nil {
+	if _, err := io.ReadFull(s.conn, head); err != nil {
 		return nil, err
 	}
 
@@ -27,12 +27,12 @@ func (n *session) receiveStartup() (pgproto3.FrontendMessage, error) {
 	case major == 3:
 		wire.PutUint32(head[4:], pgproto3.ProtocolVersion30)
 	case major != requests:
-		n.fatal("0A000", fmt.Sprintf("unsupported frontend protocol %d.%d: use 3.0 or 3.2",
+		s.fatal("0A000", fmt.Sprintf("unsupported frontend protocol %d.%d: use 3.0 or 3.2",
 			major, asked&0xffff))
-		return nil, errEnd
+		return nil, errSessionEnded
 	}
 
-	packet := io.MultiReader(bytes.NewReader(head), io.LimitReader(n.conn, readInt(head[:4])-8))
+	packet := io.MultiReader(bytes.NewReader(head), io.LimitReader(s.conn, readInt(head[:4])-8))
 	message, err := pgproto3.NewBackend(packet, io.Discard).ReceiveStartupMessage()
 	if startup, ok := message.(*pgproto3.StartupMessage); ok {
 		options := slices.DeleteFunc(slices.Sorted(maps.Keys(startup.Parameters)),
@@ -41,7 +41,7 @@ func (n *session) receiveStartup() (pgproto3.FrontendMessage, error) {
 			})
 		if startup.ProtocolVersion != asked || len(options) > 0 {
 			// The whole version, as PostgreSQL sends it and libpq reads it.
-			n.send(&pgproto3.NegotiateProtocolVersion{NewestMinorProtocol: startup.ProtocolVersion,
+			s.send(&pgproto3.NegotiateProtocolVersion{NewestMinorProtocol: startup.ProtocolVersion,
 				UnrecognizedOptions: options})
 		}
 	}

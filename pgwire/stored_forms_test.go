@@ -13,7 +13,7 @@ import (
 func TestNewFormsInDefinitionsWaitForAllNodes(t *testing.T) {
 	t.Parallel()
 	f := newFixtureIn(t, "postgresql")
-	store := &upgrading{Store: f.store}
+	store := &storeAtLevel{Store: f.store}
 	f.server.cfg.Databases = store
 	c := f.open("")
 	f.must(c.Exec(t.Context(), "CREATE TYPE e AS ENUM ('b', 'a'); CREATE TABLE t (n int, doc jsonb, es e[])"))
@@ -63,7 +63,7 @@ func TestImportsWaitForAllNodes(t *testing.T) {
 	t.Parallel()
 	from := newFixtureIn(t, "postgresql")
 	to := newFixtureIn(t, "postgresql")
-	store := &upgrading{Store: to.store}
+	store := &storeAtLevel{Store: to.store}
 	store.level.Store(11)
 	to.server.cfg.Databases = store
 

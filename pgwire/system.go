@@ -21,38 +21,38 @@ import (
 
 func (e *executor) newCatalog() *catalog.Session {
 	return &catalog.Session{
-		Database: e.n.databaseAlias(),
-		AllViews: e.n.database == storage.MailDatabase,
+		Database: e.session.databaseAlias(),
+		AllViews: e.session.database == storage.MailDatabase,
 		MaxTime:  database.DefaultReadTime,
 		Schema: func() (*schema.Schema, error) {
-			e.outdated()
+			e.refreshSchema()
 			return e.Schema()
 		},
 		Rows: map[string]func() ([]catalog.Row, error){
 			"pg_database": e.databases, "pg_roles": e.roles, "pg_authid": e.roles,
-			"pg_user": e.roles, "pg_shadow": e.roles, "pg_prepared_statements": e.n.listPrepared, "pg_cursors": e.n.listCursors,
+			"pg_user": e.roles, "pg_shadow": e.roles, "pg_prepared_statements": e.session.listPrepared, "pg_cursors": e.session.listCursors,
 			"pg_settings": e.settings, "pg_show_all_settings": e.settings,
 			"pg_stat_activity": e.activities, "pg_timezone_names": catalog.TimeZones,
-			"pg_ts_config": e.n.searchConfigs, "pg_locks": e.listLocks,
+			"pg_ts_config": e.session.searchConfigs, "pg_locks": e.listLocks,
 		},
 		Functions: e.functions(),
 		Sequences: e,
 		Grants:    e.grants,
 		Mail:      e.listedMailView,
-		Owner:     e.n.databaseOwner,
-		Dumping:   e.n.dumping,
+		Owner:     e.session.databaseOwner,
+		Dumping:   e.session.dumping,
 		Read:      e.readForCatalog,
 		NewMemory: func() catalog.Memory { return &database.Reservation{} },
 	}
 }
 
-// askCatalog runs a query of the catalogue. If row is nil, it only reports the columns.
-func (e *executor) askCatalog(t *translation, args []storage.SQLValue,
+// queryCatalog runs a query of the catalogue. If row is nil, it only reports the columns.
+func (e *executor) queryCatalog(t *translation, args []storage.SQLValue,
 	columns func([]storage.SQLColumn) error, row func([]storage.SQLValue) error) error {
 	if err := e.beginDump(); err != nil {
 		return err
 	}
-	if t.Tables != nil && row != nil && (e.outdated() || t.schema != e.schema) {
+	if t.Tables != nil && row != nil && (e.refreshSchema() || t.schema != e.schema) {
 		return errStale
 	}
 	if row != nil {
@@ -66,7 +66,7 @@ func (e *executor) askCatalog(t *translation, args []storage.SQLValue,
 		args = last
 	}
 
-	defer e.n.expireArrival() // it may wait for an advisory lock, or be polled
+	defer e.session.expireArrival() // it may wait for an advisory lock, or be polled
 	return e.catalog.Query(e.ctx, &t.Plan, args, func(names []string) error {
 		described := make([]storage.SQLColumn, len(names))
 		for i, name := range names {
@@ -108,13 +108,13 @@ func (e *executor) functions() map[string]builtin.Function {
 		all[name] = builtin.Function{Signature: signature, Body: body}
 	}
 
-	define("pg_backend_pid", "-> int4", func(builtin.Args) any { return int64(e.n.pid) })
+	define("pg_backend_pid", "-> int4", func(builtin.Args) any { return int64(e.session.pid) })
 	define("pg_blocking_pids", "int4 -> int4[]", e.blockingProcesses)
 	define("txid_current", "-> int8", func(builtin.Args) any { return e.tx.context.TransactionID() })
-	define("pg_is_in_recovery", "-> bool", func(builtin.Args) any { return e.n.server.isStandby() })
+	define("pg_is_in_recovery", "-> bool", func(builtin.Args) any { return e.session.server.isStandby() })
 
 	define("pg_postmaster_start_time", "-> timestamptz", func(builtin.Args) any {
-		return stamp(e.n.server.started)
+		return timestampValue(e.session.server.started)
 	})
 
 	define("pg_sleep", "float8 -> text", func(a builtin.Args) any {
@@ -137,7 +137,7 @@ func (e *executor) functions() map[string]builtin.Function {
 	})
 
 	define("current_setting", "text bool? -> text", func(a builtin.Args) any {
-		if value, ok := e.n.setting(a.Text(0)); ok || a.Int(1) == 0 && !e.n.databaseIsPostgreSQL() {
+		if value, ok := e.session.setting(a.Text(0)); ok || a.Int(1) == 0 && !e.session.databaseIsPostgreSQL() {
 			return value
 		} else if a.Int(1) == 0 {
 			pgsql.Abort(pgsetting.Unknown(a.Text(0)))
@@ -150,7 +150,7 @@ func (e *executor) functions() map[string]builtin.Function {
 	})
 
 	define("set_config", "text text bool -> text", func(a builtin.Args) any {
-		pgsql.Abort(e.n.configure(a.Text(0), a.Text(1), a.Int(2) != 0))
+		pgsql.Abort(e.session.configure(a.Text(0), a.Text(1), a.Int(2) != 0))
 		return a.Text(1)
 	})
 	return all
@@ -158,13 +158,13 @@ func (e *executor) functions() map[string]builtin.Function {
 
 // databases returns the rows of pg_database that the session may see.
 func (e *executor) databases() (rows []catalog.Row, err error) {
-	all, err := e.n.server.cfg.Databases.Databases(e.ctx, false)
-	granted := func(g storage.DatabaseGrant) bool { return e.n.sees(g.Address) }
-	mail := storage.Database{Name: cmp.Or(e.n.alias, storage.MailDatabase), Owner: catalog.Owner}
+	all, err := e.session.server.cfg.Databases.Databases(e.ctx, false)
+	granted := func(g storage.DatabaseGrant) bool { return e.session.maySee(g.Address) }
+	mail := storage.Database{Name: cmp.Or(e.session.alias, storage.MailDatabase), Owner: catalog.Owner}
 	for _, d := range append(all, mail) {
-		visible := e.n.sees(d.Owner) || slices.ContainsFunc(d.Grants, granted) || d.Owner == catalog.Owner
-		if e.n.confined {
-			visible = d.Name == e.n.database
+		visible := e.session.maySee(d.Owner) || slices.ContainsFunc(d.Grants, granted) || d.Owner == catalog.Owner
+		if e.session.confined {
+			visible = d.Name == e.session.database
 		}
 
 		if visible {
@@ -179,10 +179,10 @@ func (e *executor) databases() (rows []catalog.Row, err error) {
 }
 
 // databaseOwner returns the role that owns the session's database.
-func (n *session) databaseOwner() (string, error) {
-	all, err := n.server.cfg.Databases.Databases(n.executor.ctx, false)
+func (s *session) databaseOwner() (string, error) {
+	all, err := s.server.cfg.Databases.Databases(s.executor.ctx, false)
 	for _, d := range all {
-		if d.Name == n.database && d.Owner != "" {
+		if d.Name == s.database && d.Owner != "" {
 			return d.Owner, nil
 		}
 	}
@@ -192,12 +192,12 @@ func (n *session) databaseOwner() (string, error) {
 // roles returns the accounts that the session may see: its own and that of a postgresql database's
 // owner, or all for an administrator.
 func (e *executor) roles() (rows []catalog.Row, err error) {
-	accounts := []storage.Account{{Address: e.n.identity.Address}}
-	if user := e.n.sqlUser(); user.Admin || user.Operator {
-		accounts, err = e.n.server.cfg.Databases.Accounts(e.ctx)
-	} else if e.n.databaseIsPostgreSQL() {
+	accounts := []storage.Account{{Address: e.session.identity.Address}}
+	if user := e.session.sqlUser(); user.Admin || user.Operator {
+		accounts, err = e.session.server.cfg.Databases.Accounts(e.ctx)
+	} else if e.session.databaseIsPostgreSQL() {
 		var owner string
-		if owner, err = e.n.databaseOwner(); owner != e.n.identity.Address && owner != catalog.Owner {
+		if owner, err = e.session.databaseOwner(); owner != e.session.identity.Address && owner != catalog.Owner {
 			accounts = append(accounts, storage.Account{Address: owner})
 		}
 	}
@@ -213,13 +213,13 @@ func (e *executor) roles() (rows []catalog.Row, err error) {
 
 // grants implements [catalog.Session.Grants].
 func (e *executor) grants() (map[string]string, error) {
-	self := cmp.Or(e.n.identity.Address, e.n.user)
-	if e.n.database == storage.MailDatabase {
+	self := cmp.Or(e.session.identity.Address, e.session.user)
+	if e.session.database == storage.MailDatabase {
 		return map[string]string{self: "read"}, nil
 	}
 
-	all, err := e.n.server.cfg.Databases.Databases(e.ctx, false)
-	at := slices.IndexFunc(all, func(d storage.Database) bool { return d.Name == e.n.database })
+	all, err := e.session.server.cfg.Databases.Databases(e.ctx, false)
+	at := slices.IndexFunc(all, func(d storage.Database) bool { return d.Name == e.session.database })
 	if at < 0 {
 		return nil, err
 	}
@@ -227,27 +227,27 @@ func (e *executor) grants() (map[string]string, error) {
 	d := all[at]
 	grants := map[string]string{}
 	for _, g := range d.Grants {
-		if e.n.sees(d.Owner) || e.n.sees(g.Address) {
+		if e.session.maySee(d.Owner) || e.session.maySee(g.Address) {
 			grants[g.Address] = g.Privilege
 		}
 	}
-	if e.n.sees(d.Owner) {
+	if e.session.maySee(d.Owner) {
 		grants[cmp.Or(d.Owner, catalog.Owner)] = "own"
 	}
 	return grants, nil
 }
 
-func (n *session) listPrepared() (rows []catalog.Row, err error) {
-	for name, s := range n.statements {
+func (s *session) listPrepared() (rows []catalog.Row, err error) {
+	for name, stmt := range s.statements {
 		if name != "" {
-			rows = append(rows, catalog.Row{"name": name, "statement": s.Source})
+			rows = append(rows, catalog.Row{"name": name, "statement": stmt.Source})
 		}
 	}
 	return rows, nil
 }
 
-func (n *session) listCursors() (rows []catalog.Row, err error) {
-	for name, c := range n.cursors {
+func (s *session) listCursors() (rows []catalog.Row, err error) {
+	for name, c := range s.cursors {
 		rows = append(rows, catalog.Row{"name": name, "is_holdable": c.hold, "is_binary": c.binary})
 	}
 	return rows, nil
@@ -261,7 +261,7 @@ func roleOID(address string) int64 {
 }
 
 func (e *executor) settings() (rows []catalog.Row, err error) {
-	for name, value := range e.n.allSettings() {
+	for name, value := range e.session.allSettings() {
 		rows = append(rows, catalog.Row{"name": name, "setting": value})
 	}
 	return rows, nil
@@ -273,7 +273,7 @@ var listsRelations = syntax.NewKeywords("pg_class pg_attribute pg_tables pg_inde
 // warnIfIncomplete warns if a query of the catalogue may miss something that exists.
 func (e *executor) warnIfIncomplete(t *translation) {
 	if warning := e.catalog.Incomplete(&t.Plan); warning != "" {
-		e.n.notice("01000", warning)
+		e.session.notice("01000", warning)
 	}
 
 	if e.temporary.prefix == "" || !slices.ContainsFunc(t.tree.Tokens, func(t syntax.Token) bool { return listsRelations.Has(t.Value()) }) {
@@ -281,6 +281,6 @@ func (e *executor) warnIfIncomplete(t *translation) {
 	}
 	tables, _ := t.schema.Objects("instr(name, ?) = 1 LIMIT 1", e.temporary.prefix) // the query reports an error itself
 	if len(tables) > 0 {
-		e.n.notice("01000", "the catalogues do not list this session's temporary tables")
+		e.session.notice("01000", "the catalogues do not list this session's temporary tables")
 	}
 }

@@ -10,20 +10,20 @@ import (
 // byTemplate translates a query with its lookup keys replaced by parameters, so that similar
 // queries share one translation and one SQLite statement. It also returns the keys. It returns nil
 // if the query must be translated as written, which also gives errors their position.
-func (e *executor) byTemplate(s *statement) (*translation, []storage.SQLValue) {
-	if s.Verb != "SELECT" || len(s.Text) > keptText || e.dialect() == pgsql.SQLite {
+func (e *executor) byTemplate(stmt *statement) (*translation, []storage.SQLValue) {
+	if stmt.Verb != "SELECT" || len(stmt.Text) > maxCachedText || e.dialect() == pgsql.SQLite {
 		return nil, nil
 	}
 
-	text, keys := s.Template()
+	text, keys := stmt.Template()
 	if keys == nil {
 		return nil, nil
 	}
 
-	template := &statement{Statement: syntax.Read(s.Dialect, text), given: make([]types.Type, len(keys))}
+	template := &statement{Statement: syntax.Read(stmt.Dialect, text), declaredParams: make([]types.Type, len(keys))}
 	for i, key := range keys {
 		if _, whole := key.(int64); whole {
-			template.given[i] = types.Of(types.Int8)
+			template.declaredParams[i] = types.Of(types.Int8)
 		}
 	}
 
@@ -33,7 +33,7 @@ func (e *executor) byTemplate(s *statement) (*translation, []storage.SQLValue) {
 	}
 
 	if !t.valid {
-		if _, err := e.n.sql.Describe(e.ctx, t.SQL); err != nil {
+		if _, err := e.session.sql.Describe(e.ctx, t.SQL); err != nil {
 			return nil, nil
 		}
 		t.valid = true

@@ -36,20 +36,20 @@ const cleanupTime = 30 * time.Second
 
 // leasePrefix takes the lease on a prefix. release is nil if another session has it.
 func (e *executor) leasePrefix(prefix string) (release func(), err error) {
-	store, ok := e.n.server.cfg.Databases.(leases)
-	if !ok || e.n.database == storage.MailDatabase {
+	store, ok := e.session.server.cfg.Databases.(leaseStore)
+	if !ok || e.session.database == storage.MailDatabase {
 		return nil, pgsql.Unsupported("a temporary table in this database", "use another")
 	}
 
 	asked := time.Now()
 	lease, err := store.LockCertificates(context.WithoutCancel(e.ctx),
-		"sql/"+e.n.database+"/"+prefix, "a session", leaseLife)
+		"sql/"+e.session.database+"/"+prefix, "a session", leaseLife)
 	if storage.KindOf(err) == storage.KindExists {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
-	return e.n.keep(store, lease, asked), nil
+	return e.session.renewLease(store, lease, asked), nil
 }
 
 // Temporary implements [pgddl.Session].
@@ -67,13 +67,13 @@ func (e *executor) temporaryPrefix() (prefix string, err error) {
 	return e.temporary.prefix, nil
 }
 
-// tidy runs f outside of any statement of the client. A failure only leaves work for later.
-func (n *session) tidy(f func(*executor) error) {
+// runCleanup runs f outside of any statement of the client. A failure only leaves work for later.
+func (s *session) runCleanup(f func(*executor) error) {
 	ctx, cancel := context.WithTimeout(context.Background(), cleanupTime)
 	defer cancel()
-	defer n.in(n.executor.ctx)
-	if err := f(n.in(ctx)); err != nil {
-		n.log.Debug("cannot remove temporary objects", "error", err)
+	defer s.executorFor(s.executor.ctx)
+	if err := f(s.executorFor(ctx)); err != nil {
+		s.log.Debug("cannot remove temporary objects", "error", err)
 	}
 }
 
@@ -99,12 +99,12 @@ func (e *executor) discardState(what syntax.Token) error {
 }
 
 // dropTemporary drops the temporary objects of a session that ends.
-func (n *session) dropTemporary() {
-	if t := n.executor.temporary; t.release != nil {
+func (s *session) dropTemporary() {
+	if t := s.executor.temporary; t.release != nil {
 		defer t.release()
 
-		n.tidy(func(e *executor) error {
-			if e.n.sql.Status() != database.TxIdle {
+		s.runCleanup(func(e *executor) error {
+			if e.session.sql.Status() != database.TxIdle {
 				if err := e.do("ROLLBACK"); err != nil {
 					return err
 				}
@@ -115,24 +115,24 @@ func (n *session) dropTemporary() {
 }
 
 // settleTemporary does what ON COMMIT asks for, and drops unused copies, once a transaction is over.
-func (n *session) settleTemporary() {
-	if t := &n.executor.temporary; t.prefix != "" && t.written {
-		n.tidy((*executor).endTemporary)
+func (s *session) settleTemporary() {
+	if t := &s.executor.temporary; t.prefix != "" && t.written {
+		s.runCleanup((*executor).endTemporary)
 		t.written = false
 	}
 }
 
 func (e *executor) endTemporary() error {
 	t := &e.temporary
-	s, err := e.Schema()
+	current, err := e.Schema()
 	if err != nil {
 		return err
 	}
 
-	tables, err := s.Objects("type = 'table' AND name GLOB ? AND instr(sql, 'OnCommit') ORDER BY rowid DESC", t.prefix+"*")
+	tables, err := current.Objects("type = 'table' AND name GLOB ? AND instr(sql, 'OnCommit') ORDER BY rowid DESC", t.prefix+"*")
 	ends := map[string]bool{}
 	for i := 0; err == nil && i < len(tables); i++ {
-		switch table := s.Describe(tables[i]); table.OnCommit {
+		switch table := current.Describe(tables[i]); table.OnCommit {
 		case "DELETE":
 			err = e.do("DELETE FROM " + syntax.QuoteName(table.Name))
 		case "DROP":
@@ -156,16 +156,16 @@ func (e *executor) endTemporary() error {
 const sweepInterval = time.Minute
 
 // sweep drops the temporary objects of sessions that have ended without doing so.
-func (n *session) sweep() {
-	last, _ := n.server.swept.LoadOrStore(n.database, time.Time{})
-	if time.Since(last.(time.Time)) >= sweepInterval && n.database != storage.MailDatabase &&
-		n.server.swept.CompareAndSwap(n.database, last, time.Now()) {
-		n.tidy((*executor).dropAbandoned)
+func (s *session) sweep() {
+	last, _ := s.server.lastSweep.LoadOrStore(s.database, time.Time{})
+	if time.Since(last.(time.Time)) >= sweepInterval && s.database != storage.MailDatabase &&
+		s.server.lastSweep.CompareAndSwap(s.database, last, time.Now()) {
+		s.runCleanup((*executor).dropAbandoned)
 	}
 }
 
 func (e *executor) dropAbandoned() error {
-	rows, err := e.n.sql.Inspect(e.ctx, storage.SQLStatement{Args: []any{schema.TemporaryPrefix},
+	rows, err := e.session.sql.Inspect(e.ctx, storage.SQLStatement{Args: []any{schema.TemporaryPrefix},
 		SQL: `SELECT DISTINCT substr(name, 1, length(?1) + instr(substr(name, length(?1) + 1), '_'))
 			FROM sqlite_schema WHERE name GLOB ?1 || '????????????_*'`})
 	for i := 0; err == nil && i < len(rows); i++ {

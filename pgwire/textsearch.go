@@ -27,8 +27,8 @@ func decodeSearch(data []byte, t types.Type) (_ storage.SQLValue, err error) {
 }
 
 // searchConfigs returns the rows of pg_ts_config.
-func (n *session) searchConfigs() (rows []catalog.Row, err error) {
-	if !n.databaseIsPostgreSQL() {
+func (s *session) searchConfigs() (rows []catalog.Row, err error) {
+	if !s.databaseIsPostgreSQL() {
 		return nil, nil
 	}
 

@@ -29,8 +29,8 @@ type transaction struct {
 // inTransaction adds the state of the session and its transaction to a statement.
 func (e *executor) inTransaction(in storage.SQLStatement) storage.SQLStatement {
 	c := &e.tx.context
-	c.Received, c.Settings = time.Now().UnixMicro(), e.n.shownSettings()
-	if e.tx.started = e.n.sql.Status() != database.TxIdle; !e.tx.started {
+	c.Received, c.Settings = time.Now().UnixMicro(), e.session.shownSettings()
+	if e.tx.started = e.session.sql.Status() != database.TxIdle; !e.tx.started {
 		c.Began = c.Received
 		e.tx.chosen = false
 		e.tx.snapshot = false
@@ -41,7 +41,7 @@ func (e *executor) inTransaction(in storage.SQLStatement) storage.SQLStatement {
 	in.Snapshot = e.snapshotIsolated() && takesSnapshot(in)
 	in.Serializable = e.tx.validated || c.Autocommit && !e.readCommitted() && e.locksAtAllLevels()
 	in.Context = c
-	in.Arrival = e.n.arrival.Load()
+	in.Arrival = e.session.arrival.Load()
 
 	if in.Lock {
 		in.Locking |= sqlfunc.Explicit
@@ -49,7 +49,7 @@ func (e *executor) inTransaction(in storage.SQLStatement) storage.SQLStatement {
 
 	in.ReadCommitted = e.locksRows()
 	if (in.ReadCommitted || in.Serializable) && in.Patience == 0 {
-		in.Patience = e.n.timeLimit(false)
+		in.Patience = e.session.lockTimeout(false)
 	}
 	return in
 }
@@ -62,22 +62,22 @@ var isolationLevels = map[string]bool{
 
 // isolation returns the isolation level of the current or next transaction in a postgresql
 // database.
-func (n *session) isolation() string {
-	return strings.ToLower(cmp.Or(n.settings["transaction_isolation"],
-		n.settings["default_transaction_isolation"], "read committed"))
+func (s *session) isolation() string {
+	return strings.ToLower(cmp.Or(s.settings["transaction_isolation"],
+		s.settings["default_transaction_isolation"], "read committed"))
 }
 
 // showIsolation corrects the defaults of the isolation settings for a postgresql database.
-func (n *session) showIsolation(all map[string]string) {
-	if n.databaseIsPostgreSQL() {
+func (s *session) showIsolation(all map[string]string) {
+	if s.databaseIsPostgreSQL() {
 		const byDefault = "default_transaction_isolation"
-		all["transaction_isolation"] = n.isolation()
-		all[byDefault] = cmp.Or(n.settings[byDefault], "read committed")
+		all["transaction_isolation"] = s.isolation()
+		all[byDefault] = cmp.Or(s.settings[byDefault], "read committed")
 	}
 }
 
 func (e *executor) readCommitted() bool {
-	return e.n.databaseIsPostgreSQL() && isolationLevels[e.n.isolation()]
+	return e.session.databaseIsPostgreSQL() && isolationLevels[e.session.isolation()]
 }
 
 // locksRows reports whether the transaction waits for the rows of others.
@@ -85,12 +85,12 @@ func (e *executor) locksRows() bool { return e.readCommitted() || e.snapshotIsol
 
 // locksAtAllLevels reports whether the leader's lock manager serves all isolation levels of the database.
 func (e *executor) locksAtAllLevels() bool {
-	return e.n.databaseIsPostgreSQL() && e.n.server.hasLevel(sqlfunc.LockingLevel)
+	return e.session.databaseIsPostgreSQL() && e.session.server.hasLevel(sqlfunc.LockingLevel)
 }
 
 // checkIsolation refuses a bad value of an isolation setting in a postgresql database.
 func (e *executor) checkIsolation(name, level string) error {
-	if !e.n.databaseIsPostgreSQL() || !strings.HasSuffix(name, "transaction_isolation") {
+	if !e.session.databaseIsPostgreSQL() || !strings.HasSuffix(name, "transaction_isolation") {
 		return nil
 	}
 
@@ -98,8 +98,8 @@ func (e *executor) checkIsolation(name, level string) error {
 	if _, known := isolationLevels[level]; !known {
 		return pgsql.Errorf("22023", "invalid value for parameter %q: %.40q", name, level)
 	}
-	if name == "transaction_isolation" && level != e.n.isolation() && e.tx.started &&
-		e.n.sql.Status() != database.TxIdle {
+	if name == "transaction_isolation" && level != e.session.isolation() && e.tx.started &&
+		e.session.sql.Status() != database.TxIdle {
 		return pgsql.Errorf("25001", "SET TRANSACTION ISOLATION LEVEL must be called before any query")
 	}
 	return nil
@@ -108,9 +108,9 @@ func (e *executor) checkIsolation(name, level string) error {
 // setIsolation applies the ISOLATION LEVEL in modes, if there is one, to the current transaction if
 // this is true, and otherwise to the session's default. Other databases than postgresql ones are
 // always serializable.
-func (n *session) setIsolation(modes []syntax.Token, this bool) error {
+func (s *session) setIsolation(modes []syntax.Token, this bool) error {
 	at := slices.IndexFunc(modes, func(t syntax.Token) bool { return t.Is("LEVEL") })
-	if !n.databaseIsPostgreSQL() || at < 0 || at+1 == len(modes) {
+	if !s.databaseIsPostgreSQL() || at < 0 || at+1 == len(modes) {
 		return nil
 	}
 
@@ -120,9 +120,9 @@ func (n *session) setIsolation(modes []syntax.Token, this bool) error {
 	}
 
 	if this {
-		return n.configure("transaction_isolation", level, true)
+		return s.configure("transaction_isolation", level, true)
 	}
-	return n.configure("default_transaction_isolation", level, false)
+	return s.configure("default_transaction_isolation", level, false)
 }
 
 // generators are the functions that a statement may call and still read nothing.
@@ -130,14 +130,14 @@ var generators = syntax.NewKeywords("VALUES now nextval gen_random_uuid cast")
 
 // appends reports whether a statement inserts one row of plain values and returns something of it,
 // such as its key. See [database.Statement.Appends].
-func (s *statement) appends() bool {
-	if s.Verb != "INSERT" || s.tree == nil || len(s.Tables) != 1 {
+func (stmt *statement) appends() bool {
+	if stmt.Verb != "INSERT" || stmt.tree == nil || len(stmt.Tables) != 1 {
 		return false
 	}
 
-	t := s.Tables[0]
-	c, ok := s.tree.Root.(*syntax.Change)
-	if !ok || c.Returning == nil || c.Upsert || s.tree.Tokens[1].Is("OR") || t.Opaque ||
+	t := stmt.Tables[0]
+	c, ok := stmt.tree.Root.(*syntax.Change)
+	if !ok || c.Returning == nil || c.Upsert || stmt.tree.Tokens[1].Is("OR") || t.Opaque ||
 		slices.ContainsFunc(t.Dependents, func(o schema.Object) bool { return o.Kind == "trigger" }) ||
 		strings.Contains(strings.ToUpper(t.SQL), "ON CONFLICT") {
 		return false
@@ -152,8 +152,8 @@ func (s *statement) appends() bool {
 		from = c.Rows.From
 	}
 
-	for i, token := range s.tree.Tokens[from:] {
-		last := s.tree.Tokens[from+i-1]
+	for i, token := range stmt.tree.Tokens[from:] {
+		last := stmt.tree.Tokens[from+i-1]
 		if token.Is("SELECT") || token.Is("IN") ||
 			token.Is("(") && last.Kind != syntax.Symbol && !generators.Has(last.Text) {
 			return false
@@ -163,9 +163,9 @@ func (s *statement) appends() bool {
 }
 
 // beginsWriting reports whether the statement is SQLite's BEGIN IMMEDIATE or BEGIN EXCLUSIVE.
-func (s *statement) beginsWriting() bool {
-	return s.Verb == "BEGIN" &&
-		slices.ContainsFunc(s.Tokens(), func(t syntax.Token) bool { return t.Is("IMMEDIATE") || t.Is("EXCLUSIVE") })
+func (stmt *statement) beginsWriting() bool {
+	return stmt.Verb == "BEGIN" &&
+		slices.ContainsFunc(stmt.Tokens(), func(t syntax.Token) bool { return t.Is("IMMEDIATE") || t.Is("EXCLUSIVE") })
 }
 
 // lockStatement begins the translation of LOCK.
@@ -175,9 +175,9 @@ const lockStatement = "SELECT 1 AS pg_lock"
 // the write lock of the database instead.
 func (e *executor) lockTables(tokens []syntax.Token) error {
 	in := storage.SQLStatement{SQL: lockStatement, Lock: true,
-		Patience: e.n.timeLimit(len(tokens) > 0 && tokens[len(tokens)-1].Is("NOWAIT"))}
+		Patience: e.session.lockTimeout(len(tokens) > 0 && tokens[len(tokens)-1].Is("NOWAIT"))}
 	if e.locksRows() {
-		if e.n.sql.Status() == database.TxIdle {
+		if e.session.sql.Status() == database.TxIdle {
 			return pgsql.Errorf("25P01", "LOCK TABLE can only be used in transaction blocks")
 		}
 
@@ -209,7 +209,7 @@ func isWeak(mode string) bool { return writeset.TableMode(mode) < writeset.Share
 // only the exclusive mode, and a transaction that cannot write needs none that lets others write.
 func (e *executor) lockCall(table, mode string) string {
 	switch {
-	case isWeak(mode) && (!e.locksAtAllLevels() || e.n.checkWritable() != nil):
+	case isWeak(mode) && (!e.locksAtAllLevels() || e.session.checkWritable() != nil):
 		return ""
 	case e.locksAtAllLevels():
 		return ", pg_lock_table(" + syntax.QuoteText(table) + ", " + syntax.QuoteText(mode) + ")"
@@ -240,15 +240,15 @@ func lockedTables(tokens []syntax.Token) (names []string, mode string) {
 
 // table returns a table that must exist.
 func (e *executor) table(name string) (t *schema.Table, err error) {
-	e.outdated()
-	s, err := e.Schema()
-	if err == nil && s.IsPostgreSQL() {
-		t, err = s.Relation(name)
+	e.refreshSchema()
+	current, err := e.Schema()
+	if err == nil && current.IsPostgreSQL() {
+		t, err = current.Relation(name)
 	} else if err == nil {
-		t, err = s.Table(namespace.Bare(name))
+		t, err = current.Table(namespace.Bare(name))
 	}
 	if err == nil && t == nil {
-		err = hint.MissingRelation(s, "relation", name)
+		err = hint.MissingRelation(current, "relation", name)
 	}
 	return t, err
 }

@@ -18,147 +18,147 @@ import (
 	"trivet/storage"
 )
 
-func (s *statement) isCommand() bool {
-	switch s.Verb {
+func (stmt *statement) isCommand() bool {
+	switch stmt.Verb {
 	case "SET", "SHOW", "RESET", "DISCARD", "DEALLOCATE", "LISTEN", "UNLISTEN", "NOTIFY", "LOCK",
 		"CHECKPOINT", "DECLARE", "FETCH", "MOVE", "CLOSE", "PREPARE", "COPY":
 		return true
 	}
-	return s.altersIsolation()
+	return stmt.altersIsolation()
 }
 
 // runCommand runs a utility statement and returns its command tag.
-func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (tag string, err error) {
-	if len(s.Text) > syntax.MaxSize {
+func (s *session) runCommand(ctx context.Context, stmt *statement, out *stream) (tag string, err error) {
+	if len(stmt.Text) > syntax.MaxSize {
 		return "", syntax.ErrTooLong
 	}
 
-	if n.databaseIsPostgreSQL() {
-		if err := cmp.Or(n.in(ctx).checkAborted(s), s.Err()); err != nil {
+	if s.databaseIsPostgreSQL() {
+		if err := cmp.Or(s.executorFor(ctx).checkAborted(stmt), stmt.Err()); err != nil {
 			return "", err
 		}
 	}
 
-	tokens := s.Tokens()[1:]
-	switch s.Verb {
+	tokens := stmt.Tokens()[1:]
+	switch stmt.Verb {
 	case "ALTER":
-		return "ALTER DATABASE", n.in(ctx).alterIsolation(tokens)
+		return "ALTER DATABASE", s.executorFor(ctx).alterIsolation(tokens)
 	case "SHOW":
-		err = n.show(ctx, tokens, out)
+		err = s.show(ctx, tokens, out)
 	case "SET":
-		if n.databaseIsPostgreSQL() && len(tokens) > 0 && tokens[0].Is("CONSTRAINTS") {
-			return "SET CONSTRAINTS", n.setConstraints(ctx, tokens)
+		if s.databaseIsPostgreSQL() && len(tokens) > 0 && tokens[0].Is("CONSTRAINTS") {
+			return "SET CONSTRAINTS", s.setConstraints(ctx, tokens)
 		}
-		if n.databaseIsPostgreSQL() && slices.ContainsFunc(tokens, namesPath) {
-			n.in(ctx).outdated() // the schema may be new
+		if s.databaseIsPostgreSQL() && slices.ContainsFunc(tokens, namesPath) {
+			s.executorFor(ctx).refreshSchema() // the schema may be new
 		}
-		err = n.set(tokens)
+		err = s.set(tokens)
 	case "RESET":
-		err = n.reset(tokens)
+		err = s.reset(tokens)
 	case "COPY":
-		count, err := n.copy(ctx, s)
+		count, err := s.copy(ctx, stmt)
 		return "COPY " + strconv.FormatInt(count, 10), err
 	case "DECLARE":
-		return "DECLARE CURSOR", n.declare(ctx, s)
+		return "DECLARE CURSOR", s.declare(ctx, stmt)
 	case "FETCH", "MOVE":
-		count, err := n.fetch(ctx, s, out)
-		return s.Verb + " " + strconv.FormatInt(count, 10), err
+		count, err := s.fetch(ctx, stmt, out)
+		return stmt.Verb + " " + strconv.FormatInt(count, 10), err
 	case "CLOSE":
-		return "CLOSE CURSOR", n.closeCursor(s)
+		return "CLOSE CURSOR", s.closeCursor(stmt)
 	case "PREPARE":
-		err = n.prepareSQL(ctx, s)
+		err = s.prepareSQL(ctx, stmt)
 	case "DISCARD":
-		return n.discard(ctx, tokens)
+		return s.discard(ctx, tokens)
 	case "DEALLOCATE":
-		n.deallocate(tokens)
+		s.deallocate(tokens)
 	case "LISTEN", "UNLISTEN", "NOTIFY":
-		err = n.runChannelCommand(ctx, s.Verb, tokens)
+		err = s.runChannelCommand(ctx, stmt.Verb, tokens)
 	case "LOCK":
 		if onlyReads(tokens) {
-			return "LOCK TABLE", n.in(ctx).lockToRead(tokens)
+			return "LOCK TABLE", s.executorFor(ctx).lockToRead(tokens)
 		}
-		return "LOCK TABLE", n.in(ctx).lockTables(tokens)
+		return "LOCK TABLE", s.executorFor(ctx).lockTables(tokens)
 	}
-	return s.Verb, err
+	return stmt.Verb, err
 }
 
 var discardable = syntax.NewKeywords("PLANS SEQUENCES TEMP TEMPORARY")
 
 // discard runs DISCARD. Only ALL resets settings and releases locks and cursors.
-func (n *session) discard(ctx context.Context, tokens []syntax.Token) (tag string, err error) {
+func (s *session) discard(ctx context.Context, tokens []syntax.Token) (tag string, err error) {
 	switch {
 	case len(tokens) == 1 && discardable.Has(tokens[0].Text):
-		return "DISCARD " + strings.ToUpper(tokens[0].Text), n.in(ctx).discardState(tokens[0])
+		return "DISCARD " + strings.ToUpper(tokens[0].Text), s.executorFor(ctx).discardState(tokens[0])
 	case len(tokens) != 1 || !tokens[0].Is("ALL"):
 		return "", pgsql.Errorf("42601", "write DISCARD ALL, PLANS, SEQUENCES or TEMP")
 	}
 
-	clear(n.statements)
-	n.closePortals()
-	n.dropCursors(true)
-	n.settings = n.began
-	n.changed = true
-	n.listener.channels = nil
-	n.executor.unlock(true, false)
+	clear(s.statements)
+	s.closePortals()
+	s.dropCursors(true)
+	s.settings = s.initialSettings
+	s.settingsChanged = true
+	s.listener.channels = nil
+	s.executor.unlock(true, false)
 
-	if n.sql.Status() == 'I' {
-		n.executor.keys = foreignKeys{}
+	if s.sql.Status() == 'I' {
+		s.executor.keys = foreignKeys{}
 	}
-	return "DISCARD ALL", n.in(ctx).discardState(tokens[0])
+	return "DISCARD ALL", s.executorFor(ctx).discardState(tokens[0])
 }
 
 // nowaitTimeout is how long NOWAIT waits: the leader must be asked, and may be writing a commit.
 const nowaitTimeout = 500 * time.Millisecond
 
-// timeLimit returns how long a statement waits for a lock, or 0 if the session sets no limit.
-func (n *session) timeLimit(nowait bool) time.Duration {
-	if nowait && n.executor.locksRows() {
+// lockTimeout returns how long a statement waits for a lock, or 0 if the session sets no limit.
+func (s *session) lockTimeout(nowait bool) time.Duration {
+	if nowait && s.executor.locksRows() {
 		return time.Nanosecond // row locks are known without asking
 	} else if nowait {
 		return nowaitTimeout
 	}
 
-	limit, _ := timeout(n.settings["lock_timeout"]) // an invalid value means no limit
+	limit, _ := parseTimeout(s.settings["lock_timeout"]) // an invalid value means no limit
 	return limit
 }
 
 // columns returns the result columns of a utility statement, or nil.
-func (n *session) columns(s *statement) []bind.Column {
-	tokens := s.Tokens()
-	if s.Verb == "SHOW" {
-		return n.showColumns(settingName(tokens[1:]))
+func (s *session) columns(stmt *statement) []bind.Column {
+	tokens := stmt.Tokens()
+	if stmt.Verb == "SHOW" {
+		return s.showColumns(settingName(tokens[1:]))
 	}
-	if c := n.cursors[n.objectName(tokens[len(tokens)-1])]; s.Verb == "FETCH" && c != nil {
+	if c := s.cursors[s.objectName(tokens[len(tokens)-1])]; stmt.Verb == "FETCH" && c != nil {
 		return c.columns
 	}
 	return nil
 }
 
-func (n *session) deallocate(tokens []syntax.Token) {
+func (s *session) deallocate(tokens []syntax.Token) {
 	for _, t := range tokens {
 		if t.Is("ALL") {
-			clear(n.statements)
+			clear(s.statements)
 			return
 		}
-		delete(n.statements, n.objectName(t))
+		delete(s.statements, s.objectName(t))
 	}
 }
 
 // reset runs RESET name or RESET ALL.
-func (n *session) reset(tokens []syntax.Token) error {
+func (s *session) reset(tokens []syntax.Token) error {
 	named := settingName(tokens)
 	named = cmp.Or(spelledSettings[named], named)
 	all := named == "all" || named == ""
-	if _, known := n.setting(named); n.databaseIsPostgreSQL() && !all && !known && !pgsetting.Custom(named) {
+	if _, known := s.setting(named); s.databaseIsPostgreSQL() && !all && !known && !pgsetting.Custom(named) {
 		return pgsetting.Unknown(named)
 	}
 
 	selected := func(name string) bool {
-		return name == named || all && !(n.databaseIsPostgreSQL() && lasting.Has(name))
+		return name == named || all && !(s.databaseIsPostgreSQL() && keptByResetAll.Has(name))
 	}
 
-	n.settings, n.outside = n.withDefault(n.settings, selected), n.withDefault(n.outside, selected)
-	n.changed = true
+	s.settings, s.outerSettings = s.withDefault(s.settings, selected), s.withDefault(s.outerSettings, selected)
+	s.settingsChanged = true
 	return nil
 }
 
@@ -172,21 +172,21 @@ var defaults = map[string]string{
 	"trivet.consistency": "session", "trivet.dialect": string(pgsql.Mixed), "in_hot_standby": "off",
 }
 
-func (n *session) allSettings() map[string]string {
+func (s *session) allSettings() map[string]string {
 	all := maps.Clone(defaults)
-	if n.databaseIsPostgreSQL() {
+	if s.databaseIsPostgreSQL() {
 		for name := range pgsetting.Defaults() {
-			all[name], _ = pgsetting.Value(n.settings, name)
+			all[name], _ = pgsetting.Value(s.settings, name)
 		}
 	}
 
-	maps.Copy(all, n.shownSettings())
-	n.showIsolation(all)
-	if declared := n.executor.declared; declared == pgsql.PostgreSQL || declared == pgsql.SQLite {
+	maps.Copy(all, s.shownSettings())
+	s.showIsolation(all)
+	if declared := s.executor.databaseDialect; declared == pgsql.PostgreSQL || declared == pgsql.SQLite {
 		all["trivet.dialect"] = string(declared)
 	}
 
-	for name, value := range n.reported() {
+	for name, value := range s.reportedSettings() {
 		delete(all, strings.ToLower(name))
 		all[name] = value
 	}
@@ -194,8 +194,8 @@ func (n *session) allSettings() map[string]string {
 }
 
 // setting returns the value of a setting.
-func (n *session) setting(name string) (string, bool) {
-	for known, value := range n.allSettings() {
+func (s *session) setting(name string) (string, bool) {
+	for known, value := range s.allSettings() {
 		if strings.EqualFold(known, name) {
 			return value, true
 		}
@@ -213,9 +213,9 @@ func settingName(tokens []syntax.Token) string {
 }
 
 // showColumns returns the result columns of SHOW name.
-func (n *session) showColumns(name string) (columns []bind.Column) {
+func (s *session) showColumns(name string) (columns []bind.Column) {
 	names := []string{name}
-	if name == "all" && n.databaseIsPostgreSQL() {
+	if name == "all" && s.databaseIsPostgreSQL() {
 		names = []string{"name", "setting", "description"}
 	} else if name == "all" {
 		names = []string{"setting"}
@@ -227,11 +227,11 @@ func (n *session) showColumns(name string) (columns []bind.Column) {
 	return columns
 }
 
-func (n *session) show(ctx context.Context, tokens []syntax.Token, out *stream) error {
+func (s *session) show(ctx context.Context, tokens []syntax.Token, out *stream) error {
 	name := settingName(tokens)
-	value, ok := n.setting(name)
+	value, ok := s.setting(name)
 	if name == repeatableRead {
-		on, err := n.in(ctx).declaresSnapshots()
+		on, err := s.executorFor(ctx).declaresSnapshots()
 		if err != nil {
 			return err
 		}
@@ -239,10 +239,10 @@ func (n *session) show(ctx context.Context, tokens []syntax.Token, out *stream) 
 		ok = true
 	}
 
-	columns := n.showColumns(name)
+	columns := s.showColumns(name)
 	rows := [][]storage.SQLValue{{value}}
 	if name == "all" {
-		all := n.allSettings()
+		all := s.allSettings()
 		rows = nil
 		for _, name := range slices.Sorted(maps.Keys(all)) {
 			rows = append(rows, []storage.SQLValue{name, all[name], ""}[:len(columns)])
@@ -260,14 +260,14 @@ func (n *session) show(ctx context.Context, tokens []syntax.Token, out *stream) 
 
 // set runs SET name = value. Settings without an effect here are accepted too, because clients set
 // PostgreSQL's parameters.
-func (n *session) set(tokens []syntax.Token) error {
+func (s *session) set(tokens []syntax.Token) error {
 	local := len(tokens) > 0 && tokens[0].Is("LOCAL")
 	if local || len(tokens) > 0 && tokens[0].Is("SESSION") {
 		tokens = tokens[1:]
 	}
 
 	if len(tokens) > 0 && (tokens[0].Is("TRANSACTION") || tokens[0].Is("CHARACTERISTICS")) {
-		return n.setAccess(tokens, tokens[0].Is("TRANSACTION"))
+		return s.setAccess(tokens, tokens[0].Is("TRANSACTION"))
 	}
 
 	var name, value strings.Builder
@@ -276,10 +276,10 @@ func (n *session) set(tokens []syntax.Token) error {
 		name.WriteString("timezone")
 		into = &value
 		tokens = tokens[2:]
-	} else if n.databaseIsPostgreSQL() {
-		return n.setExactly(tokens, local)
+	} else if s.databaseIsPostgreSQL() {
+		return s.setPostgreSQL(tokens, local)
 	} else if len(tokens) == 2 && settingWords[strings.ToUpper(tokens[0].Text)] != "" {
-		return n.checkIgnored(settingWords[strings.ToUpper(tokens[0].Text)], tokens[1].Value())
+		return s.checkIgnored(settingWords[strings.ToUpper(tokens[0].Text)], tokens[1].Value())
 	}
 
 	for _, t := range tokens {
@@ -293,45 +293,45 @@ func (n *session) set(tokens []syntax.Token) error {
 		into.WriteString(t.Value())
 	}
 
-	return n.configure(name.String(), value.String(), local)
+	return s.configure(name.String(), value.String(), local)
 }
 
 // configure changes a setting. A local change lasts until the transaction ends.
-func (n *session) configure(name, value string, local bool) (err error) {
+func (s *session) configure(name, value string, local bool) (err error) {
 	key := strings.ToLower(name)
 	if key == "timezone" {
-		if value, err = n.zoneSetting(value); err != nil {
+		if value, err = s.zoneSetting(value); err != nil {
 			return err
 		}
 	}
 
-	if !n.databaseIsPostgreSQL() && (key == "" || value == "" || len(key) > 64 || len(value) > 1024) {
+	if !s.databaseIsPostgreSQL() && (key == "" || value == "" || len(key) > 64 || len(value) > 1024) {
 		return nil // SET CONSTRAINTS …
 	}
-	if _, known := defaults[key]; !known && n.settings[key] == "" && len(n.settings) > pgsetting.MaxCount {
+	if _, known := defaults[key]; !known && s.settings[key] == "" && len(s.settings) > pgsetting.MaxCount {
 		return tooMany("settings")
 	}
-	if value, err = n.checked(key, value); err != nil {
+	if value, err = s.validateSetting(key, value); err != nil {
 		return err
 	}
-	if err := n.executor.checkIsolation(key, value); err != nil {
+	if err := s.executor.checkIsolation(key, value); err != nil {
 		return err
 	}
 
 	if key == "trivet.consistency" {
-		if n.sql.Status() != 'I' {
+		if s.sql.Status() != 'I' {
 			return &storage.SQLError{State: "25001", Message: "the consistency cannot be changed in a transaction"}
 		}
 
-		sql, err := n.openSQL(storage.Consistency(value))
+		sql, err := s.openSQL(storage.Consistency(value))
 		if err != nil {
 			return err
 		}
 
 		sql.SetAbortOnError()
-		n.sql.Close()
-		n.sql = sql
-		n.executor.drawn = drawn{}
+		s.sql.Close()
+		s.sql = sql
+		s.executor.drawn = sequenceValue{}
 	}
 
 	if err := checkSetting(key, value); err != nil {
@@ -339,30 +339,30 @@ func (n *session) configure(name, value string, local bool) (err error) {
 	}
 
 	if local {
-		if n.sql.Status() == 'I' {
-			n.notice("25P01", "SET LOCAL can only be used in transaction blocks")
+		if s.sql.Status() == 'I' {
+			s.notice("25P01", "SET LOCAL can only be used in transaction blocks")
 			return nil
 		}
 
-		if n.outside == nil {
-			n.outside = n.settings
+		if s.outerSettings == nil {
+			s.outerSettings = s.settings
 		}
-		if _, known := n.outside[key]; !known && n.databaseIsPostgreSQL() && pgsetting.Custom(key) {
-			n.outside = with(n.outside, key, "") // its name stays known
+		if _, known := s.outerSettings[key]; !known && s.databaseIsPostgreSQL() && pgsetting.Custom(key) {
+			s.outerSettings = with(s.outerSettings, key, "") // its name stays known
 		}
-	} else if n.outside != nil {
-		n.outside = with(n.outside, key, value)
+	} else if s.outerSettings != nil {
+		s.outerSettings = with(s.outerSettings, key, value)
 	}
 
-	n.settings = with(n.settings, key, value)
-	n.changed = true
+	s.settings = with(s.settings, key, value)
+	s.settingsChanged = true
 	return nil
 }
 
 func checkSetting(name, value string) (err error) {
 	dialects := []pgsql.Dialect{"", pgsql.Mixed, pgsql.PostgreSQL, pgsql.SQLite}
 	if name == "statement_timeout" {
-		_, err = timeout(value)
+		_, err = parseTimeout(value)
 	} else if name == "trivet.dialect" && !slices.Contains(dialects, pgsql.Dialect(value)) {
 		err = pgsql.Errorf("22023", "trivet.dialect is mixed, postgresql or sqlite, not %.40q",
 			value)
@@ -370,8 +370,8 @@ func checkSetting(name, value string) (err error) {
 	return err
 }
 
-// timeout reads statement_timeout: milliseconds, or a number with a unit; 0: none.
-func timeout(text string) (time.Duration, error) {
+// parseTimeout reads statement_timeout: milliseconds, or a number with a unit; 0: none.
+func parseTimeout(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}

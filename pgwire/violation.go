@@ -21,9 +21,9 @@ import (
 // PostgreSQL's.
 
 // reword gives an error PostgreSQL's message. kind is the first word of SQLite's.
-func (v *violated) reword(kind string, s *statement) {
-	if v.table == "" && v.constraint != "" && s.translation != nil {
-		for _, t := range s.Tables {
+func (v *constraintError) reword(kind string, stmt *statement) {
+	if v.table == "" && v.constraint != "" && stmt.translation != nil {
+		for _, t := range stmt.Tables {
 			named := func(o schema.Object) bool { return o.Name == v.constraint }
 			if v.table == "" && (t.Constraint(v.constraint) != nil || slices.ContainsFunc(t.Dependents, named)) {
 				v.table = t.Name
@@ -34,7 +34,7 @@ func (v *violated) reword(kind string, s *statement) {
 	v.namespace, _ = namespace.Split(v.table)
 	v.table, v.constraint = schema.Visible(v.table), schema.Visible(partition.OwnName(v.constraint))
 	switch {
-	case kind == "UNIQUE" && (s.Verb == "CREATE" || s.Verb == "ALTER"):
+	case kind == "UNIQUE" && (stmt.Verb == "CREATE" || stmt.Verb == "ALTER"):
 		v.message = fmt.Sprintf(`could not create unique index: table "%s" has duplicate keys`, v.table)
 		v.detail = ""
 	case kind == "UNIQUE":
@@ -57,7 +57,7 @@ func withNames(err error, message string) error {
 	for _, found := range quotedName.FindAllStringSubmatch(message, -1) {
 		names[found[1]] = found[2]
 	}
-	return &violated{error: err, table: cmp.Or(names["relation"], names["table"]), column: names["column"],
+	return &constraintError{error: err, table: cmp.Or(names["relation"], names["table"]), column: names["column"],
 		constraint: names["constraint"]}
 }
 
@@ -72,37 +72,37 @@ type reference struct {
 }
 
 // brokenReference finds the foreign key that a statement has violated, by computing its keys again.
-func (e *executor) brokenReference(err error, s *statement, args []storage.SQLValue) error {
-	suspects, _ := referencesOf(s) // on failure, still report the original error
+func (e *executor) brokenReference(err error, stmt *statement, args []storage.SQLValue) error {
+	suspects, _ := referencesOf(stmt) // on failure, still report the original error
 	var found []error
 	for _, r := range suspects {
-		if key, _ := r.findKey(e, s, args); key != nil {
+		if key, _ := r.findKey(e, stmt, args); key != nil {
 			found = append(found, r.violation(err, key))
 		}
 	}
 
 	// A failed transaction has lost its own rows, so keys that refer to those seem to be violated too.
-	if len(found) == 1 || len(found) > 1 && e.n.sql.Status() != database.TxFailed {
+	if len(found) == 1 || len(found) > 1 && e.session.sql.Status() != database.TxFailed {
 		return found[0]
-	} else if len(suspects) == 1 && routine.Triggers(s.Tables[0]) == nil && !suspects[0].cascades(s) {
+	} else if len(suspects) == 1 && routine.Triggers(stmt.Tables[0]) == nil && !suspects[0].cascades(stmt) {
 		return suspects[0].violation(err, nil)
 	}
-	return &violated{error: err, message: "a changed row violates foreign key constraints"}
+	return &constraintError{error: err, message: "a changed row violates foreign key constraints"}
 }
 
 // referencesOf returns the foreign keys from and to the table that a statement changes.
-func referencesOf(s *statement) (all []reference, err error) {
+func referencesOf(stmt *statement) (all []reference, err error) {
 	defer pgsql.Recover(&err)
 
-	if s.translation == nil || s.Keys == nil && s.OldKeys == nil {
+	if stmt.translation == nil || stmt.Keys == nil && stmt.OldKeys == nil {
 		return nil, nil
 	}
 
-	t := s.Tables[0]
-	tables := s.Tables[:1:1]
-	if s.OldKeys != nil {
-		for _, o := range pgsql.Must(s.schema.Objects(referring, t.Name)) {
-			tables = append(tables, pgsql.Must(s.schema.Table(o.Name)))
+	t := stmt.Tables[0]
+	tables := stmt.Tables[:1:1]
+	if stmt.OldKeys != nil {
+		for _, o := range pgsql.Must(stmt.schema.Objects(referring, t.Name)) {
+			tables = append(tables, pgsql.Must(stmt.schema.Table(o.Name)))
 		}
 	}
 
@@ -112,10 +112,10 @@ func referencesOf(s *statement) (all []reference, err error) {
 		}
 
 		for _, c := range child.Constraints {
-			if c.Kind != syntax.ForeignKey || i == 0 && s.Verb == "DELETE" || i > 0 && c.Parent != t.Name {
+			if c.Kind != syntax.ForeignKey || i == 0 && stmt.Verb == "DELETE" || i > 0 && c.Parent != t.Name {
 				continue
 			}
-			if parent := pgsql.Must(s.schema.Table(c.Parent)); parent != nil {
+			if parent := pgsql.Must(stmt.schema.Table(c.Parent)); parent != nil {
 				all = append(all, reference{c, child, parent, i > 0})
 			}
 		}
@@ -128,9 +128,9 @@ const referring = `type = 'table' AND
 	EXISTS (SELECT 1 FROM pragma_foreign_key_list(sqlite_schema.name) WHERE "table" = ?)`
 
 // cascades reports whether the foreign key changes the child's rows, instead of refusing the statement.
-func (r reference) cascades(s *statement) bool {
+func (r reference) cascades(stmt *statement) bool {
 	action := r.OnUpdate
-	if s.Verb == "DELETE" {
+	if stmt.Verb == "DELETE" {
 		action = r.OnDelete
 	}
 	return r.incoming && action != "" && action != "RESTRICT"
@@ -144,16 +144,16 @@ func (r reference) parentColumns() []string {
 }
 
 // findKey returns the values of the first key that violates the foreign key, or nil.
-func (r reference) findKey(e *executor, s *statement, args []storage.SQLValue) (key []string, err error) {
+func (r reference) findKey(e *executor, stmt *statement, args []storage.SQLValue) (key []string, err error) {
 	defer pgsql.Recover(&err)
 
-	keys := s.Keys
+	keys := stmt.Keys
 	own := r.Columns
 	test := "NOT IN"
 	table, other, otherColumns := r.child, r.parent, r.parentColumns()
 
 	if r.incoming {
-		keys = s.OldKeys
+		keys = stmt.OldKeys
 		own = otherColumns
 		test = "IN"
 		table = r.parent
@@ -161,12 +161,12 @@ func (r reference) findKey(e *executor, s *statement, args []storage.SQLValue) (
 		otherColumns = r.Columns
 	}
 
-	if keys == nil || keys(own) == "" || r.cascades(s) {
+	if keys == nil || keys(own) == "" || r.cascades(stmt) {
 		return nil, nil
 	}
 
-	args = append(pgsql.Must(s.fit(args, e.Zone())), int64(1))
-	rows := pgsql.Must(s.schema.Read(fmt.Sprintf("WITH pg_keys(%[1]s) AS (%[2]s) SELECT * FROM pg_keys "+
+	args = append(pgsql.Must(stmt.fit(args, e.Zone())), int64(1))
+	rows := pgsql.Must(stmt.schema.Read(fmt.Sprintf("WITH pg_keys(%[1]s) AS (%[2]s) SELECT * FROM pg_keys "+
 		"WHERE (%[1]s) = (%[1]s) AND (%[1]s) %[3]s (SELECT %[4]s FROM %[5]s) LIMIT $%[6]d",
 		syntax.Identifiers(own), keys(own), test, syntax.Identifiers(otherColumns),
 		syntax.QuoteName(other.Name), len(args)), args...))
@@ -183,7 +183,7 @@ func (r reference) violation(err error, key []string) error {
 	child := schema.Visible(r.child.Name)
 	parent := schema.Visible(r.parent.Name)
 	name := partition.OwnName(r.Name)
-	v := &violated{error: err, table: child, constraint: name,
+	v := &constraintError{error: err, table: child, constraint: name,
 		message: fmt.Sprintf(`insert or update on table "%s" violates foreign key constraint "%s"`, child, name)}
 	v.namespace, _ = namespace.Split(r.child.Name)
 

@@ -38,9 +38,9 @@ func narrowed(columns []bind.Column, narrow []int, first builtin.Args) []bind.Co
 // narrow decides which columns of a prepared statement are int4. A named statement is long-lived
 // and often read in binary, so its columns are checked afresh. If it writes, none is narrowed,
 // because it must not fail after the write.
-func (s *statement) narrow(named bool) {
-	if !named || s.reads {
-		s.columns = narrowed(s.columns, narrowColumns(s.columns, named), nil)
+func (stmt *statement) narrow(named bool) {
+	if !named || stmt.reads {
+		stmt.columns = narrowed(stmt.columns, narrowColumns(stmt.columns, named), nil)
 	}
 }
 
@@ -55,7 +55,7 @@ const floatBits = 54
 
 // checkWidth handles a value that is too large for a column reported as int4. The text format can
 // carry it; the binary format fails.
-func (n *session) checkWidth(c bind.Column, v storage.SQLValue, format int16) error {
+func (s *session) checkWidth(c bind.Column, v storage.SQLValue, format int16) error {
 	if c.Width == nil || !exceeds(v, 32) {
 		return nil
 	}
@@ -67,7 +67,7 @@ func (n *session) checkWidth(c bind.Column, v storage.SQLValue, format int16) er
 
 	message := fmt.Sprintf("column %q is declared INT and holds %d", c.Name, v)
 	if format == formatText {
-		n.notice("01000", message+"; declare it BIGINT")
+		s.notice("01000", message+"; declare it BIGINT")
 		return nil
 	}
 

@@ -22,12 +22,12 @@ type timeZone struct {
 
 var universalZones = syntax.NewKeywords("UTC GMT Etc/UTC Etc/GMT <+00>-00")
 
-func (n *session) zoneName() string { return cmp.Or(n.settings["timezone"], "UTC") }
+func (s *session) zoneName() string { return cmp.Or(s.settings["timezone"], "UTC") }
 
 // zone returns the session's time zone, or nil for UTC.
-func (n *session) zone() *time.Location {
-	z := &n.timeZone
-	if name := n.zoneName(); name != z.name {
+func (s *session) zone() *time.Location {
+	z := &s.timeZone
+	if name := s.zoneName(); name != z.name {
 		z.name = name
 		z.location = nil
 		if !universalZones.Has(name) {
@@ -38,19 +38,19 @@ func (n *session) zone() *time.Location {
 }
 
 // Zone implements [ddl.Database].
-func (e *executor) Zone() *time.Location { return e.n.zone() }
+func (e *executor) Zone() *time.Location { return e.session.zone() }
 
 // reportZone tells the client of a change (ParameterStatus).
-func (n *session) reportZone() {
-	if name := n.zoneName(); name != n.timeZone.reported {
-		n.timeZone.reported = name
-		n.send(&pgproto3.ParameterStatus{Name: "TimeZone", Value: name})
+func (s *session) reportZone() {
+	if name := s.zoneName(); name != s.timeZone.reported {
+		s.timeZone.reported = name
+		s.send(&pgproto3.ParameterStatus{Name: "TimeZone", Value: name})
 	}
 }
 
 // zoneSetting returns the zone name for a value of the setting TimeZone. Positive hours and
 // intervals are east of UTC.
-func (n *session) zoneSetting(value string) (string, error) {
+func (s *session) zoneSetting(value string) (string, error) {
 	lower := strings.ToLower(value)
 	hours, err := strconv.ParseFloat(strings.ReplaceAll(value, " ", ""), 64)
 	if text, ok := strings.CutPrefix(lower, "interval "); ok {
@@ -61,7 +61,7 @@ func (n *session) zoneSetting(value string) (string, error) {
 
 	switch {
 	case lower == "default", lower == "local", lower == "":
-		return cmp.Or(n.began["timezone"], "UTC"), nil
+		return cmp.Or(s.initialSettings["timezone"], "UTC"), nil
 	case lower == "utc", lower == "gmt":
 		return strings.ToUpper(value), nil
 	case err == nil && math.Abs(hours) < 24:
@@ -75,10 +75,10 @@ func (n *session) zoneSetting(value string) (string, error) {
 
 // openZone applies the time zone from the StartupMessage. Drivers send their machine's zone
 // automatically, so an unknown zone is not an error: the session uses and reports UTC.
-func (n *session) openZone() {
-	name, err := n.zoneSetting(n.settings["timezone"])
+func (s *session) openZone() {
+	name, err := s.zoneSetting(s.settings["timezone"])
 	if err != nil {
 		name = "UTC"
 	}
-	n.settings["timezone"], n.timeZone.reported = name, name
+	s.settings["timezone"], s.timeZone.reported = name, name
 }

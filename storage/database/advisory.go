@@ -12,15 +12,15 @@ import (
 // A statement on the writer takes an advisory lock as a claim, and then looks for a lease. A session
 // takes a lease, and then asks for claims. So of two that want one lock, at least one sees the other.
 
-// lessor is a [Host] that knows the leases.
-type lessor interface {
+// leasingHost is a [Host] that knows the leases.
+type leasingHost interface {
 	// Leases returns the session that holds each advisory lock by a lease: for one key, or for all if
 	// that is empty. It fails while some nodes take leases without asking for claims.
 	Leases(key string) (map[string]string, error)
 }
 
 func (d *Database) leases(key string) (map[string]string, error) {
-	if l, ok := d.host.(lessor); ok {
+	if l, ok := d.host.(leasingHost); ok {
 		return l.Leases(key)
 	}
 	return nil, nil
@@ -77,11 +77,11 @@ func (c *conn) lockAdvisory(key, session string) error {
 		return nil
 	}
 	if t := c.tx; t != nil && !t.snapshot && t.behind() { // it may lack the commit of the last holder
-		t.steady = true
+		t.mustKeepTurn = true
 		return errRepeat
 	}
 
-	c.writer.advised.Store(true)
+	c.writer.usesAdvisoryLocks.Store(true)
 	c.set.SetSession(session)
 	return c.set.LockAdvisory(key, func() error {
 		leases, err := c.writer.d.leases(key)
@@ -160,7 +160,7 @@ func (wr *writer) answerLocks(ctx context.Context, q sqlfunc.LockQuery, beside u
 	for _, l := range locks {
 		rows.Data = append(rows.Data, l.Row())
 	}
-	if leases[q.Key] == q.Session && wr.advised.Load() {
+	if leases[q.Key] == q.Session && wr.usesAdvisoryLocks.Load() {
 		if err := wr.awaitCommits(ctx, beside); err != nil {
 			return err
 		}
@@ -180,7 +180,7 @@ func (wr *writer) awaitCommits(ctx context.Context, beside uint64) error {
 	}
 
 	seen := wr.pending()
-	wr.leave()
+	wr.releaseTurn()
 	_, _ = seen.Wait() // each committer gets its own result
 	return nil
 }

@@ -120,12 +120,12 @@ func (c *conn) restrict() {
 }
 
 func authorize(_ *libc.TLS, db uintptr, action int32, first, second, schema, _ uintptr) int32 {
-	r := authorizers.of(db)
-	if r == nil || r.internal {
+	a := authorizers.of(db)
+	if a == nil || a.internal {
 		return lib.SQLITE_OK
 	}
-	if err := r.allow(action, libc.GoString(first), libc.GoString(second), libc.GoString(schema)); err != nil {
-		r.refused = err
+	if err := a.allow(action, libc.GoString(first), libc.GoString(second), libc.GoString(schema)); err != nil {
+		a.refused = err
 		return lib.SQLITE_DENY
 	}
 	if action == lib.SQLITE_PRAGMA && second != 0 &&
@@ -144,57 +144,57 @@ var forbiddenFunctions = []string{"load_extension", "fts3_tokenizer", "sqlite_lo
 // hiddenTables expose pages or SQLite's internals.
 var hiddenTables = []string{"sqlite_dbpage", "dbstat", "sqlite_stmt", "sqlite_dbdata", "sqlite_dbptr", "bytecode", "tables_used"}
 
-func (r *authorizer) need(p Privilege) *Error {
-	r.seen.Needs = max(r.seen.Needs, p)
-	r.seen.permanent = r.seen.permanent || p == PrivilegeOwn
+func (a *authorizer) need(p Privilege) *Error {
+	a.seen.Needs = max(a.seen.Needs, p)
+	a.seen.permanent = a.seen.permanent || p == PrivilegeOwn
 	return nil
 }
 
-func (r *authorizer) allow(action int32, first, second, schema string) *Error {
+func (a *authorizer) allow(action int32, first, second, schema string) *Error {
 	switch action {
 	case lib.SQLITE_SELECT, lib.SQLITE_RECURSIVE:
-		return r.need(PrivilegeRead)
+		return a.need(PrivilegeRead)
 	case lib.SQLITE_READ:
 		if slices.Contains(hiddenTables, strings.ToLower(first)) {
 			return fail(StateDenied, "", "permission denied for table %s", first)
 		}
-		if r.reads != nil {
-			r.reads[first] = true
+		if a.reads != nil {
+			a.reads[first] = true
 		}
-		return r.need(PrivilegeRead)
+		return a.need(PrivilegeRead)
 	case lib.SQLITE_FUNCTION:
-		r.volatile = r.volatile || strings.HasPrefix(second, "random") ||
-			contextual[strings.TrimPrefix(second, builtin.Prefix)].Kind > sqlfunc.Stable
+		a.volatile = a.volatile || strings.HasPrefix(second, "random") ||
+			contextualFunctions[strings.TrimPrefix(second, builtin.Prefix)].Kind > sqlfunc.Stable
 		if slices.Contains(forbiddenFunctions, strings.ToLower(second)) {
 			return fail(StateDenied, "", "permission denied for function %s", second)
 		}
-		if name, ok := strings.CutPrefix(second, builtin.Prefix); ok && contextual[name].Kind >= sqlfunc.Writing {
-			r.seen.callsWriter = true
-			r.seen.locksRows = r.seen.locksRows || name == lockRowFunction
-			return r.need(PrivilegeWrite)
+		if name, ok := strings.CutPrefix(second, builtin.Prefix); ok && contextualFunctions[name].Kind >= sqlfunc.Writing {
+			a.seen.callsWriter = true
+			a.seen.locksRows = a.seen.locksRows || name == lockRowFunction
+			return a.need(PrivilegeWrite)
 		}
 		return nil
 	case lib.SQLITE_INSERT, lib.SQLITE_UPDATE, lib.SQLITE_DELETE:
-		delete(r.untouched, first)
-		r.seen.target = cmp.Or(r.seen.target, first)
-		return r.write(first, schema)
+		delete(a.untouched, first)
+		a.seen.target = cmp.Or(a.seen.target, first)
+		return a.write(first, schema)
 	case lib.SQLITE_DROP_TABLE:
-		r.seen.drops = first
-		delete(r.untouched, first)
+		a.seen.drops = first
+		delete(a.untouched, first)
 	case lib.SQLITE_CREATE_VIEW, lib.SQLITE_DROP_VIEW:
-		r.seen.setsDialect = strings.EqualFold(first, dialect.View)
+		a.seen.setsDialect = strings.EqualFold(first, dialect.View)
 	case lib.SQLITE_ALTER_TABLE:
-		delete(r.untouched, second)
+		delete(a.untouched, second)
 	case lib.SQLITE_TRANSACTION:
-		r.seen.Transaction = first
+		a.seen.Transaction = first
 		return nil
 	case lib.SQLITE_SAVEPOINT:
-		r.seen.Savepoint, r.seen.savepointName = first, second
+		a.seen.Savepoint, a.seen.savepointName = first, second
 		return nil
 	case lib.SQLITE_PRAGMA:
-		return r.pragma(strings.ToLower(first), second)
+		return a.pragma(strings.ToLower(first), second)
 	case lib.SQLITE_ATTACH, lib.SQLITE_DETACH:
-		if r.vacuum && (action == lib.SQLITE_DETACH || first == "") {
+		if a.vacuum && (action == lib.SQLITE_DETACH || first == "") {
 			return nil
 		}
 		return fail(StateDenied, "open a separate connection for each database", "ATTACH and DETACH are not allowed")
@@ -205,25 +205,25 @@ func (r *authorizer) allow(action int32, first, second, schema string) *Error {
 		if action == lib.SQLITE_CREATE_VTABLE && !slices.Contains(modules, strings.ToLower(second)) {
 			return fail(StateDenied, "the allowed modules are "+strings.Join(modules, ", "), "virtual tables of module %s are not allowed", second)
 		}
-		return r.need(PrivilegeOwn)
+		return a.need(PrivilegeOwn)
 	}
 
 	if definesTemporary(action, first, second) {
-		r.seen.Needs = PrivilegeOwn
-		r.seen.temporary = true
+		a.seen.Needs = PrivilegeOwn
+		a.seen.temporary = true
 		return nil
 	}
-	return r.need(PrivilegeOwn) // any other action changes the schema, or is unknown
+	return a.need(PrivilegeOwn) // any other action changes the schema, or is unknown
 }
 
-func (r *authorizer) write(table, schema string) *Error {
+func (a *authorizer) write(table, schema string) *Error {
 	if slices.Contains(hiddenTables, strings.ToLower(table)) {
 		return fail(StateDenied, "", "permission denied for table %s", table)
 	}
 	if schema == "temp" && !strings.HasPrefix(table, "sqlite_") {
 		return fail(StateUnsupported, "", "temporary tables are not supported")
 	}
-	return r.need(PrivilegeWrite)
+	return a.need(PrivilegeWrite)
 }
 
 // readPragmas are read-only. Their argument is a name.
@@ -244,26 +244,26 @@ var switches = map[string]string{
 	"0": "OFF", "off": "OFF", "no": "OFF", "false": "OFF",
 }
 
-func (r *authorizer) pragma(name, argument string) *Error {
-	r.seen.checks = r.seen.checks || name == "integrity_check" || name == "quick_check"
+func (a *authorizer) pragma(name, argument string) *Error {
+	a.seen.checks = a.seen.checks || name == "integrity_check" || name == "quick_check"
 	switch {
 	case slices.Contains(readPragmas, name), argument == "" && slices.Contains(plainPragmas, name):
-		return r.need(PrivilegeRead)
+		return a.need(PrivilegeRead)
 	case name == "defer_foreign_keys":
 		if argument != "" {
-			r.seen.deferKeys = cmp.Or(switches[strings.ToLower(argument)], "OFF")
+			a.seen.deferKeys = cmp.Or(switches[strings.ToLower(argument)], "OFF")
 		}
-		return r.need(PrivilegeWrite)
+		return a.need(PrivilegeWrite)
 	case name == "foreign_keys" && switches[strings.ToLower(argument)] != "":
-		if r.seen.ForeignKeys = switches[strings.ToLower(argument)]; r.seen.ForeignKeys == "ON" {
-			return r.need(PrivilegeRead)
+		if a.seen.ForeignKeys = switches[strings.ToLower(argument)]; a.seen.ForeignKeys == "ON" {
+			return a.need(PrivilegeRead)
 		}
-		return r.need(PrivilegeOwn)
+		return a.need(PrivilegeOwn)
 	case name == restrictPragma:
-		r.seen.restricts = true
-		return r.need(PrivilegeOwn)
+		a.seen.restricts = true
+		return a.need(PrivilegeOwn)
 	case slices.Contains(writePragmas, name):
-		return r.need(PrivilegeOwn)
+		return a.need(PrivilegeOwn)
 	}
 
 	return fail(StateDenied, "see docs/howto/sql.md for the allowed pragmas", "PRAGMA %s is not allowed here", name)

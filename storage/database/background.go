@@ -20,12 +20,12 @@ type Turn func(ctx context.Context) (end func())
 type turnKey struct{}
 
 // SetBackground sets the scheduler for background statements.
-func (e *Engine) SetBackground(turn Turn) { e.turn.Store(&turn) }
+func (e *Engine) SetBackground(turn Turn) { e.scheduler.Store(&turn) }
 
 // Background returns a context whose statements run in time slices at low priority, also when they
 // are forwarded to the leader.
 func (e *Engine) Background(ctx context.Context) context.Context {
-	return context.WithValue(ctx, turnKey{}, e.turn.Load())
+	return context.WithValue(ctx, turnKey{}, e.scheduler.Load())
 }
 
 func turnOf(ctx context.Context) *Turn {

@@ -16,7 +16,7 @@ type tableTypes struct {
 
 // columnTypes returns the types of a table's columns, or nil unless the dialect is postgresql.
 func (w *workspace) columnTypes(table string) (map[string]types.Type, error) {
-	if w.typed.schema == nil || w.typed.stamp != w.SchemaStamp() {
+	if w.tableTypes.schema == nil || w.tableTypes.stamp != w.SchemaStamp() {
 		opened, err := schema.Open(func(sql string, args ...any) (rows [][]any, err error) {
 			err = w.Query(sql, func(row []Value) { rows = append(rows, row) }, args...)
 			return rows, err
@@ -24,14 +24,14 @@ func (w *workspace) columnTypes(table string) (map[string]types.Type, error) {
 		if err != nil {
 			return nil, err
 		}
-		w.typed = tableTypes{opened, w.SchemaStamp()}
+		w.tableTypes = tableTypes{opened, w.SchemaStamp()}
 	}
 
-	if !w.typed.schema.IsPostgreSQL() {
+	if !w.tableTypes.schema.IsPostgreSQL() {
 		return nil, nil
 	}
 
-	t, err := w.typed.schema.Table(table)
+	t, err := w.tableTypes.schema.Table(table)
 	if t == nil {
 		return nil, err
 	}

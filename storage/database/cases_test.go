@@ -47,7 +47,7 @@ func TestEverySQLiteFeatureIsReplicated(t *testing.T) {
 				f.must(other, "SELECT count(*) FROM sqlite_schema")
 			}
 
-			f.same()
+			f.checkFilesEqual()
 
 			// The same in one transaction that the client began.
 			f.must(s, "BEGIN")
@@ -58,7 +58,7 @@ func TestEverySQLiteFeatureIsReplicated(t *testing.T) {
 			}
 
 			f.must(s, "COMMIT")
-			f.same()
+			f.checkFilesEqual()
 		})
 	}
 }
@@ -114,12 +114,12 @@ func TestTransactionsAndConflicts(t *testing.T) {
 	if got := f.must(b, "SELECT n FROM t"); got[0][0] != int64(10) {
 		t.Fatalf("after ROLLBACK: %v", got)
 	}
-	f.same()
+	f.checkFilesEqual()
 }
 
-// TestStatementsThatAreAlsoOurs: a client may write what this package runs by itself; it means what the client means, and is
+// TestClientStatementsEqualToInternalOnes: a client may write what this package runs by itself; it means what the client means, and is
 // allowed as much.
-func TestStatementsThatAreAlsoOurs(t *testing.T) {
+func TestClientStatementsEqualToInternalOnes(t *testing.T) {
 	f := newFixture(t, Limits{})
 	f.log.quota = 100
 	s := f.session()
@@ -145,7 +145,7 @@ func TestStatementsThatAreAlsoOurs(t *testing.T) {
 	}
 
 	f.must(s, "ROLLBACK")
-	f.same()
+	f.checkFilesEqual()
 }
 
 func TestConcurrentWritersShareEntries(t *testing.T) {
@@ -174,10 +174,10 @@ func TestConcurrentWritersShareEntries(t *testing.T) {
 	}
 
 	t.Logf("%d statements in %d entries", 2*writers*each, f.log.index)
-	f.same()
+	f.checkFilesEqual()
 }
 
-func TestWhatIsRefused(t *testing.T) {
+func TestRefusedStatements(t *testing.T) {
 	need.FullRun(t)
 	f := newFixture(t, Limits{ReturnBytes: 10_000, ResultBytes: 100_000, RowsChanged: 100, EffectBytes: 1 << 20})
 	s := f.session()
@@ -236,11 +236,11 @@ func TestWhatIsRefused(t *testing.T) {
 	}
 
 	f.must(s, "INSERT INTO t VALUES (1000, 5)")
-	f.same()
+	f.checkFilesEqual()
 }
 
 // Whoever has no room is told what there is too little of.
-func TestWhyThereIsNoRoom(t *testing.T) {
+func TestFullErrorNamesTheLimit(t *testing.T) {
 	f := newFixture(t, Limits{EffectBytes: 1 << 20})
 	s := f.session()
 	f.must(s, "CREATE TABLE t (a)")
@@ -253,13 +253,13 @@ func TestWhyThereIsNoRoom(t *testing.T) {
 	}
 
 	fails(300, StateTooLong)
-	f.engine.Budget.most = 100 * pageSize
+	f.engine.Budget.maxBytes = 100 * pageSize
 	f.engine.space.Short = func() bool { return true }
 	fails(200, StateFull)
 	f.log.quota = 50
 	fails(100, StateFull)
 	f.must(s, "INSERT INTO t VALUES (1)")
-	f.same()
+	f.checkFilesEqual()
 }
 
 func TestTimeLimits(t *testing.T) {
@@ -297,7 +297,7 @@ func TestFailedStatement(t *testing.T) {
 	if rows := f.must(f.session(), "SELECT a FROM t"); len(rows) != 2 {
 		t.Errorf("%d rows after COMMIT, want 2", len(rows))
 	}
-	f.same()
+	f.checkFilesEqual()
 }
 
 func TestPrivileges(t *testing.T) {
@@ -373,7 +373,7 @@ func TestLargeTransaction(t *testing.T) {
 	f.must(s, "CREATE INDEX i ON t (b)")
 	f.must(s, "DELETE FROM t WHERE id % 2 = 0")
 	f.must(s, "VACUUM")
-	f.same()
+	f.checkFilesEqual()
 	f.awaitEmptyBudget()
 }
 
@@ -383,13 +383,13 @@ func (f *fixture) awaitEmptyBudget() {
 	await.True(f.t, "the budget is unused", func() bool { return f.engine.Budget.Used() == 0 })
 }
 
-// lossy loses proposals.
-type lossy struct {
+// lossyHost loses proposals.
+type lossyHost struct {
 	*replica
 	fail func() error
 }
 
-func (l *lossy) Propose(ctx context.Context, base uint64, effect, changes []byte, frees bool) error {
+func (l *lossyHost) Propose(ctx context.Context, base uint64, effect, changes []byte, frees bool) error {
 	if err := l.fail(); err != nil {
 		return err
 	}
@@ -399,7 +399,7 @@ func (l *lossy) Propose(ctx context.Context, base uint64, effect, changes []byte
 func TestLostProposalLeavesNothing(t *testing.T) {
 	f := newFixture(t, Limits{})
 	n := 0
-	f.host = &lossy{f.log, func() error {
+	f.host = &lossyHost{f.log, func() error {
 		if n++; n%2 == 0 {
 			return fail(StateNoQuorum, "", "no quorum")
 		}
@@ -421,7 +421,7 @@ func TestLostProposalLeavesNothing(t *testing.T) {
 	}
 
 	var conflict error = ErrVersion
-	f.host = &lossy{f.log, func() error {
+	f.host = &lossyHost{f.log, func() error {
 		if n++; n%3 != 0 {
 			return fmt.Errorf("moved: %w", conflict)
 		}
@@ -432,7 +432,7 @@ func TestLostProposalLeavesNothing(t *testing.T) {
 	if !errors.Is(conflict, ErrVersion) {
 		t.Fatal()
 	}
-	f.same()
+	f.checkFilesEqual()
 }
 
 // TestCheckAfterChangeByOthers: a check finds no fault in a full-text index that others have changed since the session looked at it.

@@ -51,24 +51,24 @@ type job struct {
 	attempt uint64 // its last [conn.attempt], or 0
 	here    bool   // run on this node even if it is not the leader
 
-	memory *Reservation // the caller's reservation for the returned rows
-	kept   int64        // bytes taken from memory
+	memory        *Reservation // the caller's reservation for the returned rows
+	reservedBytes int64        // bytes taken from memory
 }
 
 const (
-	// batchJobs limits the jobs that share one log entry.
-	batchJobs = 512
-	// enoughJobs is the batch size that justifies an fsync. Waiting for more would leave the CPU
+	// maxBatchJobs limits the jobs that share one log entry.
+	maxBatchJobs = 512
+	// targetBatchJobs is the batch size that justifies an fsync. Waiting for more would leave the CPU
 	// idle, where other clients could run during the commit.
-	enoughJobs = 24
-	// eachJobs limits the queued jobs of one client.
-	eachJobs = 256
-	// After calmJobs successful jobs in a row, batches are tried without savepoints.
-	calmJobs = 1024
-	// attempts limits the retries of a batch after a conflict with another node.
-	attempts = 20
-	// validations limits the attempts of a serializable statement that has had to wait for a lock.
-	validations = 5
+	targetBatchJobs = 24
+	// maxClientJobs limits the queued jobs of one client.
+	maxClientJobs = 256
+	// After savepointFreeStreak successful jobs in a row, batches are tried without savepoints.
+	savepointFreeStreak = 1024
+	// maxBatchAttempts limits the retries of a batch after a conflict with another node.
+	maxBatchAttempts = 20
+	// maxValidations limits the attempts of a serializable statement that has had to wait for a lock.
+	maxValidations = 5
 	// gatherTime limits how long a batch waits for more jobs.
 	gatherTime = 5 * time.Millisecond
 	// committerIdleTime is how long an idle committer keeps running.
@@ -99,15 +99,15 @@ func (d *Database) resultOf(j *job) (JobResult, error) {
 	// A serializable statement may then fail its validation, and its client expects no 40001.
 	var priority time.Duration
 	for attempt := 1; ; attempt++ {
-		result, err := d.doWaiting(j.ctx, j.Job, priority)
-		if err == nil || StateOf(err) != StateConflict || !j.validates() || attempt == validations {
+		result, err := d.runAsTransaction(j.ctx, j.Job, priority)
+		if err == nil || StateOf(err) != StateConflict || !j.isSerializable() || attempt == maxValidations {
 			return result, err
 		}
 		priority = MaxHold
 	}
 }
 
-func (j *Job) validates() bool {
+func (j *Job) isSerializable() bool {
 	return slices.ContainsFunc(j.Statements, func(in Statement) bool { return in.Serializable })
 }
 
@@ -116,7 +116,7 @@ func (j *Job) validates() bool {
 func (d *Database) Each(ctx context.Context, jobs []Job) ([]JobResult, []error) {
 	results := make([]JobResult, len(jobs))
 	errs := make([]error, len(jobs))
-	queued := make([]*job, 0, min(len(jobs), eachJobs))
+	queued := make([]*job, 0, min(len(jobs), maxClientJobs))
 	first := 0
 	memory := &Reservation{}
 	defer memory.Release()
@@ -140,7 +140,7 @@ func (d *Database) Each(ctx context.Context, jobs []Job) ([]JobResult, []error) 
 			j.err = err
 			j.done = nil
 		}
-		if queued = append(queued, j); len(queued) == eachJobs {
+		if queued = append(queued, j); len(queued) == maxClientJobs {
 			finish()
 		}
 	}
@@ -164,21 +164,21 @@ func (d *Database) enqueue(j *job) error {
 
 	if !d.committerRunning {
 		d.committerRunning = true
-		d.committer.Go(d.commit)
+		d.committer.Go(d.runCommitter)
 	}
-	if d.wanted > 0 && len(d.jobs) >= d.wanted {
-		d.wanted = 0
+	if d.gatherTarget > 0 && len(d.jobs) >= d.gatherTarget {
+		d.gatherTarget = 0
 		close(d.gathered)
 	}
 	return nil
 }
 
-// commit is the goroutine that executes a database's jobs. It exits when it is idle.
-func (d *Database) commit() {
-	rest := time.NewTimer(committerIdleTime)
-	defer rest.Stop()
+// runCommitter is the goroutine that executes a database's jobs. It exits when it is idle.
+func (d *Database) runCommitter() {
+	idleTimer := time.NewTimer(committerIdleTime)
+	defer idleTimer.Stop()
 
-	var last pace
+	var last batchHistory
 	for {
 		select {
 		case j, open := <-d.jobs:
@@ -187,14 +187,14 @@ func (d *Database) commit() {
 			}
 
 			// A single client does not wait.
-			d.gather(min(last.jobs, last.before, enoughJobs)-1, min(last.took, gatherTime))
+			d.gather(min(last.jobs, last.before, targetBatchJobs)-1, min(last.took, gatherTime))
 			began := time.Now()
 			batch := d.collect(j)
 			size := len(batch)
 			d.dispatch(batch)
 			last = last.next(size+len(d.jobs), time.Since(began))
-			rest.Reset(committerIdleTime)
-		case <-rest.C:
+			idleTimer.Reset(committerIdleTime)
+		case <-idleTimer.C:
 			d.mu.Lock()
 			if len(d.jobs) == 0 {
 				d.committerRunning = false
@@ -213,15 +213,17 @@ func (d *Database) dispatch(batch []*job) {
 	}
 }
 
-// pace predicts the size of the next batch from the last two: clients that were answered together
+// batchHistory predicts the size of the next batch from the last two: clients that were answered together
 // send their next statements at about the same time.
-type pace struct {
+type batchHistory struct {
 	jobs   int // in the last batch, plus those that arrived during it
 	before int // the same for the batch before
 	took   time.Duration
 }
 
-func (p pace) next(jobs int, took time.Duration) pace { return pace{jobs, p.jobs, took} }
+func (p batchHistory) next(jobs int, took time.Duration) batchHistory {
+	return batchHistory{jobs, p.jobs, took}
+}
 
 // gather waits up to timeout for the wanted number of jobs, because a batch costs one fsync
 // whatever its size.
@@ -233,7 +235,7 @@ func (d *Database) gather(wanted int, timeout time.Duration) {
 	}
 
 	gathered := make(chan struct{})
-	d.wanted = wanted
+	d.gatherTarget = wanted
 	d.gathered = gathered
 	d.mu.Unlock()
 
@@ -244,7 +246,7 @@ func (d *Database) gather(wanted int, timeout time.Duration) {
 	case <-gathered:
 	case <-timer.C:
 		d.mu.Lock()
-		d.wanted = 0
+		d.gatherTarget = 0
 		d.mu.Unlock()
 	}
 }
@@ -252,7 +254,7 @@ func (d *Database) gather(wanted int, timeout time.Duration) {
 // collect returns a batch of first and the queued jobs.
 func (d *Database) collect(first *job) []*job {
 	batch := []*job{first}
-	for len(batch) < batchJobs && !batch[len(batch)-1].alone() {
+	for len(batch) < maxBatchJobs && !batch[len(batch)-1].isVacuum() {
 		select {
 		case j, open := <-d.jobs:
 			if !open {
@@ -266,8 +268,8 @@ func (d *Database) collect(first *job) []*job {
 	return batch
 }
 
-// alone reports whether the job cannot share a transaction.
-func (j *job) alone() bool {
+// isVacuum reports whether the job cannot share a transaction.
+func (j *job) isVacuum() bool {
 	return len(j.Statements) == 1 && j.Statements[0].verb() == "VACUUM"
 }
 
@@ -282,13 +284,13 @@ func (j *job) finish(err error) {
 
 // runBatch executes jobs in order and completes them.
 func (d *Database) runBatch(batch []*job) {
-	if last := batch[len(batch)-1]; last.alone() && len(batch) > 1 {
+	if last := batch[len(batch)-1]; last.isVacuum() && len(batch) > 1 {
 		d.runBatch(batch[:len(batch)-1])
 		batch = batch[len(batch)-1:]
 	}
 
 	var err error
-	for attempt := range attempts {
+	for attempt := range maxBatchAttempts {
 		if batch, err = d.writer.attempt(batch); len(batch) == 0 || !errors.Is(err, ErrVersion) {
 			break
 		}
@@ -313,11 +315,11 @@ func (d *Database) runBatch(batch []*job) {
 	}
 }
 
-// idle releases the resources of the last transaction, and reports whether the workspace can be
+// resetForReuse releases the resources of the last transaction, and reports whether the workspace can be
 // reused.
-func (w *workspace) idle() bool {
-	w.over.Rebase(pages.Empty{}, 0, false)
-	return !w.tainted && !w.inTransaction() && w.snap.end() == nil && !w.heap.heavy()
+func (w *workspace) resetForReuse() bool {
+	w.overlay.Rebase(pages.Empty{}, 0, false)
+	return !w.tainted && !w.inTransaction() && w.snap.end() == nil && !w.heap.isBorrowing()
 }
 
 func (w *workspace) stale() bool { return w.d.replacedSince(w.generation) }
@@ -357,7 +359,7 @@ func (wr *writer) attempt(batch []*job) ([]*job, error) {
 func (wr *writer) runJobs(batch []*job) (_ []*job, committed ticket, err error) {
 	ctx := context.WithoutCancel(batch[0].ctx)
 	_ = wr.turn.Acquire(ctx, nil) // fails only when the context ends
-	defer wr.leave()
+	defer wr.releaseTurn()
 
 	if err := wr.vacate(nil); err != nil {
 		return batch, committed, err
@@ -378,13 +380,13 @@ func (wr *writer) runJobs(batch []*job) (_ []*job, committed ticket, err error) 
 // runJobs executes the jobs in one transaction on the overlay. If a job's error ends that
 // transaction, the job is completed and the others are executed again.
 func (w *workspace) runJobs(batch []*job) ([]*job, error) {
-	if batch[0].alone() {
+	if batch[0].isVacuum() {
 		batch[0].run(w)
 		return batch, nil
 	}
 
-	if len(batch) == 1 || w.calm >= calmJobs {
-		if done, err := w.runTogether(batch); done || err != nil {
+	if len(batch) == 1 || w.successStreak >= savepointFreeStreak {
+		if done, err := w.runWithoutSavepoints(batch); done || err != nil {
 			return batch, err
 		}
 	}
@@ -397,7 +399,7 @@ again:
 	}
 
 	for i, j := range batch {
-		if err := w.runOne(j); err != nil {
+		if err := w.runInSavepoint(j); err != nil {
 			return batch, err
 		}
 
@@ -429,9 +431,9 @@ func (w *workspace) rewindCounters(batch []*job) {
 	}
 }
 
-// runTogether executes jobs without savepoints, which would copy every changed page. If one of
+// runWithoutSavepoints executes jobs without savepoints, which would copy every changed page. If one of
 // several jobs fails, it rolls back and returns false.
-func (w *workspace) runTogether(batch []*job) (done bool, err error) {
+func (w *workspace) runWithoutSavepoints(batch []*job) (done bool, err error) {
 	if err := w.execInternal("BEGIN"); err != nil {
 		return false, err
 	}
@@ -453,8 +455,8 @@ func (w *workspace) commitJobs() error {
 	return w.writer.commitWithCounters(func() error { return w.execInternal("COMMIT") })
 }
 
-// runOne executes a job within a savepoint.
-func (w *workspace) runOne(j *job) error {
+// runInSavepoint executes a job within a savepoint.
+func (w *workspace) runInSavepoint(j *job) error {
 	if err := w.execInternal("SAVEPOINT job"); err != nil {
 		return err
 	}
@@ -483,7 +485,7 @@ func (j *job) run(w *workspace) {
 	if ctx.Err() != nil {
 		err = fail(StateCanceled, "", "the statement was cancelled")
 	}
-	if j.missed(w.writer.term) {
+	if j.isForOtherTerm(w.writer.term) {
 		err = errDeposed
 	}
 
@@ -497,13 +499,13 @@ func (j *job) run(w *workspace) {
 
 	left := w.d.engine.Limits.ReturnBytes
 	for i := 0; err == nil && i < len(j.Statements); i++ {
-		rows := Rows{most: max(left, 1)}
+		rows := Rows{maxBytes: max(left, 1)}
 		var out Outcome
-		err = w.unlessLocked(j, i, func() (err error) {
+		err = w.runUnlessLocked(j, i, func() (err error) {
 			if j.Answers != nil {
-				out, err = w.sameAnswer(ctx, &j.Job, j.result.Outcomes)
+				out, err = w.rerunStatement(ctx, &j.Job, j.result.Outcomes)
 			} else {
-				out, err = w.unlessSlow(ctx, j, i, &rows)
+				out, err = w.runUnlessSlow(ctx, j, i, &rows)
 			}
 			return err
 		})
@@ -527,7 +529,7 @@ func (j *job) run(w *workspace) {
 		w.writer.counters.rewind(w.attempt)
 	}
 	if err == nil {
-		err = j.keepRows()
+		err = j.reserveRows()
 	}
 	if err != nil {
 		j.result = JobResult{}
@@ -536,20 +538,20 @@ func (j *job) run(w *workspace) {
 	}
 
 	j.err, j.failed = err, err != nil
-	w.calm++
+	w.successStreak++
 	if j.failed {
-		w.calm = 0
+		w.successStreak = 0
 	}
 }
 
 var errContended = fail(stateContended, "", "the statement must wait for a lock")
 
-// unlessSlow executes statement i of a job. It returns errContended if that waits for a
+// runUnlessSlow executes statement i of a job. It returns errContended if that waits for a
 // lock, or is slow and could run as a transaction, beside other writers.
-func (w *workspace) unlessSlow(ctx context.Context, j *job, i int, sink Sink) (Outcome, error) {
+func (w *workspace) runUnlessSlow(ctx context.Context, j *job, i int, sink Sink) (Outcome, error) {
 	in := j.Statements[i]
 	quick := ctx
-	if in.ReadCommitted && !j.alone() {
+	if in.ReadCommitted && !j.isVacuum() {
 		quick = withPolledTimeout(ctx, jobTime)
 	}
 
@@ -564,17 +566,17 @@ func (w *workspace) unlessSlow(ctx context.Context, j *job, i int, sink Sink) (O
 	return out, err
 }
 
-// unlessLocked calls run, which executes statement i of a job, and returns errContended if that
+// runUnlessLocked calls run, which executes statement i of a job, and returns errContended if that
 // needs a lock of an open transaction.
-func (w *workspace) unlessLocked(j *job, i int, run func() error) error {
+func (w *workspace) runUnlessLocked(j *job, i int, run func() error) error {
 	w.rows.Forget()
 	if w.writer.locks.Empty() {
 		defer w.rows.Forget()
 		return run()
-	} else if j.alone() { // VACUUM may change rowids
+	} else if j.isVacuum() { // VACUUM may change rowids
 		return errContended
 	}
-	describe, err := w.change(j.Statements[i], j.Privilege)
+	describe, err := w.trackChange(j.Statements[i], j.Privilege)
 	if err != nil {
 		return clientError(j.ctx, err)
 	}
@@ -595,8 +597,8 @@ func (w *workspace) unlessLocked(j *job, i int, run func() error) error {
 	return clientError(j.ctx, err)
 }
 
-// keepRows reserves memory for the job's result, replacing the reservation of an earlier attempt.
-func (j *job) keepRows() error {
+// reserveRows reserves memory for the job's result, replacing the reservation of an earlier attempt.
+func (j *job) reserveRows() error {
 	var size int64
 	for _, rows := range j.result.Rows {
 		for _, row := range rows.Data {
@@ -604,16 +606,16 @@ func (j *job) keepRows() error {
 		}
 	}
 
-	err := j.memory.Take(size - j.kept)
+	err := j.memory.Take(size - j.reservedBytes)
 	if err == nil {
-		j.kept = size
+		j.reservedBytes = size
 	}
 	return err
 }
 
 // statement executes one client statement.
-func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, sink Sink) (Outcome, error) {
-	undo, err := w.ready(in, may)
+func (w *workspace) statement(ctx context.Context, in Statement, privilege Privilege, sink Sink) (Outcome, error) {
+	undo, err := w.ready(in, privilege)
 	if err != nil {
 		return Outcome{}, clientError(ctx, w.explain(err))
 	}
@@ -631,13 +633,13 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 	if verbOf(rest) != "" {
 		return Outcome{}, errSeveral
 	}
-	if err := st.permitted(may); err != nil {
+	if err := st.permitted(privilege); err != nil {
 		return Outcome{}, err
 	}
 	if st.info.Transaction != "" || st.info.Savepoint != "" {
 		return Outcome{}, fail(StateInTransaction, "", "transaction control statements are not allowed here")
 	}
-	if err := st.fill(in, may); err != nil {
+	if err := st.fill(in, privilege); err != nil {
 		return Outcome{}, clientError(ctx, err)
 	}
 
@@ -668,9 +670,9 @@ func causeOf(err error) error {
 }
 
 // permitted returns an error if the statement needs more than the given privilege.
-func (s *stmt) permitted(may Privilege) error {
-	if s.privilege() > may {
-		return fail(StateDenied, "ask the owner of the database for a grant", "permission denied: the statement needs the privilege %q, you have %q", s.info.Needs, may)
+func (s *stmt) permitted(privilege Privilege) error {
+	if s.privilege() > privilege {
+		return fail(StateDenied, "ask the owner of the database for a grant", "permission denied: the statement needs the privilege %q, you have %q", s.info.Needs, privilege)
 	}
 	return nil
 }
@@ -683,7 +685,7 @@ func (w *workspace) check(ctx context.Context, changesBefore int64) error {
 	if err := w.checkUnique(beforeCommit); err != nil {
 		return err
 	}
-	if w.unresolved() {
+	if w.hasDeferredViolations() {
 		return fail(StateForeignKey, "", "FOREIGN KEY constraint failed")
 	}
 	return w.checkKeys(ctx)

@@ -47,8 +47,8 @@ func TestGather(t *testing.T) {
 			<-f.jobs
 		}
 
-		if f.wanted != 0 {
-			t.Errorf("%d jobs are still waited for", f.wanted)
+		if f.gatherTarget != 0 {
+			t.Errorf("%d jobs are still waited for", f.gatherTarget)
 		}
 	})
 }

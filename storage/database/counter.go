@@ -83,14 +83,14 @@ func (cs *counters) rewind(attempt uint64) {
 
 // lockCounters locks the writer's counters, unless the connection has done so or has none.
 func (c *conn) lockCounters() (unlock func()) {
-	if c.writer == nil || c.drawing {
+	if c.writer == nil || c.holdsCounters {
 		return func() {}
 	}
 
 	c.writer.counters.mu.Lock()
-	c.drawing = true
+	c.holdsCounters = true
 	return func() {
-		c.drawing = false
+		c.holdsCounters = false
 		c.writer.counters.mu.Unlock()
 	}
 }
@@ -155,7 +155,7 @@ func (v *invocation) SetCounter(id int64, c sqlfunc.Counter) error {
 
 	known := wr.counters.all[id]
 	if !known.setBy(v.c.attempt) {
-		kept := known.draws[max(len(known.draws)-batchJobs, 0):] // enough to rewind a batch
+		kept := known.draws[max(len(known.draws)-maxBatchJobs, 0):] // enough to rewind a batch
 		known.draws = append(kept, draw{v.c.attempt, known.Counter})
 	}
 
@@ -219,11 +219,11 @@ func (wr *writer) saveCounters(keys map[string]Value) {
 		return // the next commit tries again
 	}
 
-	if _, err := wr.pass(context.Background(), []RowChange{}); err != nil {
+	if _, err := wr.addToPipeline(context.Background(), []RowChange{}); err != nil {
 		wr.w.tainted = true
 		wr.counters.markUnwritten()
 	}
 
 	go wr.pipe.Flush()
-	wr.rest()
+	wr.releaseIdle()
 }

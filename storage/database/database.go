@@ -49,12 +49,12 @@ type Engine struct {
 	Disk       *spill.Disk
 	Checkpoint func() // asks for a checkpoint of all files, without waiting for it
 
-	given        Limits        // without the defaults
+	configured   Limits        // without the defaults
 	space        *spill.Space  // of transactions
 	sorts        *spill.Space  // of read statements
 	running      chan struct{} // semaphore for read statements
 	transactions chan struct{} // semaphore for open transactions
-	turn         atomic.Pointer[Turn]
+	scheduler    atomic.Pointer[Turn]
 	cluster      atomic.Pointer[sqlhook.Cluster]
 	commits      commits
 }
@@ -71,7 +71,7 @@ func NewEngine(limits Limits, budget *Budget) *Engine {
 		budget = NewBudget(0)
 	}
 
-	e := &Engine{Limits: limits.orDefault(), Budget: budget, given: limits, space: newSpace(budget),
+	e := &Engine{Limits: limits.orDefault(), Budget: budget, configured: limits, space: newSpace(budget),
 		running: make(chan struct{}, maxRunning), transactions: make(chan struct{}, maxTransactions)}
 	e.Disk = e.space.Disk
 	e.Checkpoint = func() {}
@@ -90,22 +90,22 @@ type Database struct {
 	tables []Table  // set instead of a file; see [Engine.Views]
 	views  []string // CREATE VIEW statements on those tables
 
-	turns chan struct{} // semaphore for readers; see [Database.queue]
+	readerSlots chan struct{} // semaphore for readers; see [Database.acquireReaderSlot]
 
 	catchUps barrier.Group
 
 	wal        walState
 	diskCredit atomic.Int64 // bytes that commits may write before the next look at the disk
 
-	mu         sync.Mutex
-	generation int     // grows when the file is replaced
-	readers    []*conn // idle
-	spaces     []*workspace
-	closed     bool
+	mu             sync.Mutex
+	generation     int     // grows when the file is replaced
+	idleReaders    []*conn // idle
+	idleWorkspaces []*workspace
+	closed         bool
 
 	callers          callers
 	jobs             chan *job
-	wanted           int // queue length at which gathered is closed; 0 if the committer is not waiting
+	gatherTarget     int // queue length at which gathered is closed; 0 if the committer is not waiting
 	gathered         chan struct{}
 	writer           writer
 	forwarded        sync.Map      // the context.CancelFunc of each job of another node, by its ID
@@ -115,14 +115,14 @@ type Database struct {
 }
 
 const (
-	idleSpaces  = 2
-	jobsWaiting = 16384
+	maxIdleWorkspaces = 2
+	maxQueuedJobs     = 16384
 )
 
 // Database returns the database whose file is at path.
 func (e *Engine) Database(path string, host Host) *Database {
-	d := &Database{engine: e, path: path, host: host, jobs: make(chan *job, jobsWaiting),
-		turns: make(chan struct{}, runtime.GOMAXPROCS(0))}
+	d := &Database{engine: e, path: path, host: host, jobs: make(chan *job, maxQueuedJobs),
+		readerSlots: make(chan struct{}, runtime.GOMAXPROCS(0))}
 	d.writer.d, d.writer.open = d, map[uint64]*sharedTx{}
 	d.writer.counters.all = map[int64]*counter{}
 	return d
@@ -131,16 +131,16 @@ func (e *Engine) Database(path string, host Host) *Database {
 // Replaced closes the idle connections after the database's file was replaced.
 func (d *Database) Replaced() {
 	d.closeIdle()
-	go d.writer.tidy() // the holder of the turn may be waiting for the caller
+	go d.writer.cleanUp() // the holder of the turn may be waiting for the caller
 }
 
 func (d *Database) closeIdle() {
 	d.mu.Lock()
 	d.generation++
-	readers := d.readers
-	spaces := d.spaces
-	d.readers = nil
-	d.spaces = nil
+	readers := d.idleReaders
+	spaces := d.idleWorkspaces
+	d.idleReaders = nil
+	d.idleWorkspaces = nil
 	d.newest.Store(0)
 	d.mu.Unlock()
 
@@ -169,7 +169,7 @@ func (d *Database) Close() {
 
 	d.committer.Wait()
 	d.closeIdle()
-	d.writer.tidy()
+	d.writer.cleanUp()
 }
 
 // reader is a read-only connection for client statements.
@@ -177,28 +177,28 @@ type reader struct {
 	*conn
 	d          *Database
 	generation int
-	inTurn     bool
+	hasSlot    bool
 }
 
 // queueTimeout is how long a reader waits in queue.
 const queueTimeout = 5 * time.Millisecond
 
-// queue limits concurrent readers to the number of CPUs, so that a few connections with warm caches
+// acquireReaderSlot limits concurrent readers to the number of CPUs, so that a few connections with warm caches
 // do all the work. A reader that would wait behind long statements proceeds anyway, and queue
 // returns false.
-func (d *Database) queue() (inTurn bool) {
-	if d.turns == nil { // views, which belong to one session
+func (d *Database) acquireReaderSlot() (inTurn bool) {
+	if d.readerSlots == nil { // views, which belong to one session
 		return false
 	}
 
 	select {
-	case d.turns <- struct{}{}:
+	case d.readerSlots <- struct{}{}:
 		return true
 	default:
 	}
 
 	select {
-	case d.turns <- struct{}{}:
+	case d.readerSlots <- struct{}{}:
 		return true
 	case <-time.After(queueTimeout):
 		return false
@@ -206,12 +206,12 @@ func (d *Database) queue() (inTurn bool) {
 }
 
 func (d *Database) reader(ctx context.Context) (*reader, error) {
-	inTurn := d.queue()
+	inTurn := d.acquireReaderSlot()
 	r, err := d.connect(ctx)
 	if err == nil {
-		r.inTurn = inTurn
+		r.hasSlot = inTurn
 	} else if inTurn {
-		<-d.turns
+		<-d.readerSlots
 	}
 	return r, err
 }
@@ -224,9 +224,9 @@ func (d *Database) connect(ctx context.Context) (*reader, error) {
 	}
 
 	d.mu.Lock()
-	if n := len(d.readers); n > 0 {
-		r := &reader{conn: d.readers[n-1], d: d, generation: d.generation}
-		d.readers = d.readers[:n-1]
+	if n := len(d.idleReaders); n > 0 {
+		r := &reader{conn: d.idleReaders[n-1], d: d, generation: d.generation}
+		d.idleReaders = d.idleReaders[:n-1]
 		d.mu.Unlock()
 		return r, nil
 	}
@@ -269,9 +269,9 @@ func openReader(path string) (*conn, error) {
 // done returns the reader to the pool.
 func (r *reader) done() {
 	r.d.mu.Lock()
-	keep := !r.d.closed && r.d.generation == r.generation && !r.heap.heavy()
+	keep := !r.d.closed && r.d.generation == r.generation && !r.heap.isBorrowing()
 	if keep {
-		r.d.readers = append(r.d.readers, r.conn)
+		r.d.idleReaders = append(r.d.idleReaders, r.conn)
 	}
 	r.d.mu.Unlock()
 
@@ -280,8 +280,8 @@ func (r *reader) done() {
 	}
 
 	<-r.d.engine.running
-	if r.inTurn {
-		<-r.d.turns
+	if r.hasSlot {
+		<-r.d.readerSlots
 	}
 }
 
@@ -289,26 +289,26 @@ func (r *reader) done() {
 // snapshot under the overlay.
 type workspace struct {
 	*conn
-	d          *Database
-	snap       *snapshot
-	over       *pages.Overlay
-	generation int
-	expect     uint64 // the version that the connection's page cache reflects
-	quota      int64
-	calm       int  // jobs since the last failure
-	tainted    bool // the connection has seen a commit that was not replicated
-	keys       foreignKeys
-	typed      tableTypes // for captured rows
-	session    uintptr    // SQLite's session object, while rows are captured
-	roots      rootIndex
-	seedable   bool // see [workspace.replaceRandom]
+	d             *Database
+	snap          *snapshot
+	overlay       *pages.Overlay
+	generation    int
+	cachedVersion uint64 // the version that the connection's page cache reflects
+	quota         int64
+	successStreak int  // jobs since the last failure
+	tainted       bool // the connection has seen a commit that was not replicated
+	keys          foreignKeys
+	tableTypes    tableTypes // for captured rows
+	session       uintptr    // SQLite's session object, while rows are captured
+	roots         rootIndex
+	seedable      bool // see [workspace.replaceRandom]
 }
 
 func (d *Database) workspace() (*workspace, error) {
 	d.mu.Lock()
-	if n := len(d.spaces); n > 0 {
-		w := d.spaces[n-1]
-		d.spaces = d.spaces[:n-1]
+	if n := len(d.idleWorkspaces); n > 0 {
+		w := d.idleWorkspaces[n-1]
+		d.idleWorkspaces = d.idleWorkspaces[:n-1]
 		d.mu.Unlock()
 		return w, nil
 	}
@@ -329,14 +329,14 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 		return nil, err
 	}
 
-	w := &workspace{d: d, snap: snap, over: pages.NewOverlay(d.engine.space), generation: generation}
+	w := &workspace{d: d, snap: snap, overlay: pages.NewOverlay(d.engine.space), generation: generation}
 	if err := snap.Refresh(); err != nil {
 		return nil, errors.Join(err, snap.close())
 	}
 
-	w.over.Rebase(snap, 0, false)
-	w.expect = snap.version
-	if w.conn, err = openOverlay(w.over); err != nil {
+	w.overlay.Rebase(snap, 0, false)
+	w.cachedVersion = snap.version
+	if w.conn, err = openOverlay(w.overlay); err != nil {
 		return nil, errors.Join(err, snap.close())
 	}
 
@@ -356,21 +356,21 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 func (w *workspace) close() error {
 	w.endCapture()
 	err := errors.Join(w.conn.close(), w.snap.close())
-	w.over.Unregister()
+	w.overlay.Unregister()
 	return err
 }
 
 // done returns the workspace to the pool, or closes it. It must have no open transaction.
 func (w *workspace) done() {
-	fit := w.over.Err() == nil && w.idle()
+	reusable := w.overlay.Err() == nil && w.resetForReuse()
 	w.d.mu.Lock()
-	fit = fit && !w.d.closed && w.d.generation == w.generation && len(w.d.spaces) < idleSpaces
-	if fit {
-		w.d.spaces = append(w.d.spaces, w)
+	reusable = reusable && !w.d.closed && w.d.generation == w.generation && len(w.d.idleWorkspaces) < maxIdleWorkspaces
+	if reusable {
+		w.d.idleWorkspaces = append(w.d.idleWorkspaces, w)
 	}
 	w.d.mu.Unlock()
 
-	if !fit {
+	if !reusable {
 		w.close()
 	}
 }
@@ -393,8 +393,8 @@ func (w *workspace) rebase() error {
 	if err := w.snap.Refresh(); err != nil {
 		return err
 	}
-	moved := w.snap.version != w.expect
-	w.expect = w.snap.version
+	moved := w.snap.version != w.cachedVersion
+	w.cachedVersion = w.snap.version
 	return w.placeOn(w.snap, moved)
 }
 
@@ -402,7 +402,7 @@ func (w *workspace) rebase() error {
 // connection saw last.
 func (w *workspace) placeOn(base pages.Source, moved bool) error {
 	limit, _ := w.d.effectLimit()
-	w.over.Rebase(base, int(limit/pageSize), moved)
+	w.overlay.Rebase(base, int(limit/pageSize), moved)
 	if err := w.resetKeys(); err != nil {
 		return err
 	}
@@ -447,10 +447,10 @@ func (w *workspace) replicate(ctx context.Context) error {
 
 	rows, err := w.captured()
 	if err == nil {
-		err = w.d.admitEffect(w.over)
+		err = w.d.admitEffect(w.overlay)
 	}
 	if err == nil {
-		w.expect, err = w.d.replicate(ctx, w.snap.version, w.over, rows, w.snap)
+		w.cachedVersion, err = w.d.replicate(ctx, w.snap.version, w.overlay, rows, w.snap)
 	}
 	w.tainted = err != nil
 	return err
@@ -475,11 +475,11 @@ func (w *workspace) explain(err error) error {
 		return err
 	}
 
-	switch refused := w.over.Refused(); {
-	case errors.Is(w.over.Err(), errReaderEnded):
+	switch refused := w.overlay.Refused(); {
+	case errors.Is(w.overlay.Err(), errReaderEnded):
 		return errReaderEnded
-	case w.over.Err() != nil:
-		return &Error{State: StateUnavailable, Message: "the database cannot be read", Hint: "see the log of the node", Err: w.over.Err()}
+	case w.overlay.Err() != nil:
+		return &Error{State: StateUnavailable, Message: "the database cannot be read", Hint: "see the log of the node", Err: w.overlay.Err()}
 	case s.primary() == lib.SQLITE_FULL && refused == pages.ErrLimit:
 		limit, remedy := w.d.effectLimit()
 		return fail(StateTooLong, remedy+", or change less in one transaction", "the transaction changes more than %d MiB", limit>>20)

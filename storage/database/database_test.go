@@ -130,8 +130,8 @@ func (f *fixture) must(s *Session, sql string, args ...Value) [][]Value {
 	return rows
 }
 
-// same fails the test unless all files have the same pages.
-func (f *fixture) same() {
+// checkFilesEqual fails the test unless all files have the same pages.
+func (f *fixture) checkFilesEqual() {
 	f.t.Helper()
 	var first []byte
 	for i, file := range f.log.files {
@@ -166,7 +166,7 @@ func (f *fixture) same() {
 	}
 }
 
-func TestEffectsKeepFilesAlike(t *testing.T) {
+func TestEffectsKeepFilesIdentical(t *testing.T) {
 	f := newFixture(t, Limits{})
 	s := f.session()
 	for _, sql := range []string{
@@ -182,5 +182,5 @@ func TestEffectsKeepFilesAlike(t *testing.T) {
 	if rows := f.must(s, "SELECT count(*) FROM t"); rows[0][0].(int64) < 2 {
 		t.Fatal(rows)
 	}
-	f.same()
+	f.checkFilesEqual()
 }

@@ -17,7 +17,7 @@ const (
 
 // checkUnique returns an error if a deferrable unique constraint that is due now has a duplicate.
 func (c *conn) checkUnique(due string) error {
-	if !c.unresolved() {
+	if !c.hasDeferredViolations() {
 		return nil
 	}
 
@@ -36,7 +36,7 @@ func (c *conn) checkUnique(due string) error {
 
 // checkDeferred locks and checks what the transaction's deferred constraints need.
 func (t *sharedTx) checkDeferred(w *workspace) error {
-	counted := w.unresolved()
+	counted := w.hasDeferredViolations()
 	switch err := t.set.CheckDeferred(w.rows); {
 	case err != writeset.ErrOrphan:
 		return Translated(err)

@@ -31,7 +31,7 @@ func TestLongTransactionBesideDDL(t *testing.T) {
 		if n := writes.Load(); n < 3000 || n > 3*3000 {
 			t.Errorf("%d writes for 3000 rows beside %s", n, other)
 		}
-		f.same()
+		f.checkFilesEqual()
 	}
 }
 
@@ -77,7 +77,7 @@ func TestDetachedTransactionSeesDefinitions(t *testing.T) {
 			f.expect(c.want, a, "ROLLBACK TO s", c.check)
 			f.expect(c.want, a, "COMMIT", c.check)
 			f.expect("[[100]]", b, "SELECT count(*) FROM log")
-			f.same()
+			f.checkFilesEqual()
 		})
 	}
 }

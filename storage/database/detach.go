@@ -41,7 +41,9 @@ const (
 var errRepeat = errors.New("the statement must be repeated")
 
 // parkCost estimates how long parking and restoring the transaction would take.
-func (t *sharedTx) parkCost() time.Duration { return time.Duration(t.set.Rows())*rowTime + t.replay }
+func (t *sharedTx) parkCost() time.Duration {
+	return time.Duration(t.set.Rows())*rowTime + t.replayTime
+}
 
 // mergeable reports whether the transaction's changes can be written again on another workspace.
 func (t *sharedTx) mergeable() bool { return !t.appending && !t.pinned && !t.set.Overflowed() }
@@ -64,7 +66,7 @@ func (t *sharedTx) detach() {
 	_, failure := wr.pending().Wait()
 	changed, err := wr.pipe.Refresh()
 	t.own = wr.w
-	t.own.over.SetBase(t.own.snap)
+	t.own.overlay.SetBase(t.own.snap)
 	t.set.Detach()
 	t.schemaSeen = t.own.snap.schemaVersion()
 	wr.w = nil
@@ -91,10 +93,10 @@ func (t *sharedTx) takeOwn() *workspace {
 // recycle rolls a workspace of the writer back, and keeps it as a spare or closes it.
 func (wr *writer) recycle(w *workspace) {
 	switch {
-	case w.over.Large(): // the rollback takes long
+	case w.overlay.Large(): // the rollback takes long
 		go w.close()
 	case len(wr.spares) >= maxSpares, w.stale(), w.inTransaction() && w.execInternal("ROLLBACK") != nil,
-		w.over.Err() != nil, !w.idle():
+		w.overlay.Err() != nil, !w.resetForReuse():
 		w.close()
 	default:
 		w.endCapture()
@@ -106,7 +108,7 @@ func (wr *writer) recycle(w *workspace) {
 // stepAside releases the turn of a detached transaction, which goes on using its workspace and its set.
 func (t *sharedTx) stepAside() {
 	t.aside = true
-	t.wr.leave()
+	t.wr.releaseTurn()
 }
 
 // stepBack takes the turn again if the transaction has stepped aside. It returns why the transaction
@@ -146,7 +148,7 @@ func (t *sharedTx) yielder(w *workspace) func() bool {
 			return false
 		}
 
-		if !t.aside && !w.drawing && time.Since(began) >= yieldTime && t.wr.turn.Waiting() > 0 && t.yields(w) {
+		if !t.aside && !w.holdsCounters && time.Since(began) >= yieldTime && t.wr.turn.Waiting() > 0 && t.yields(w) {
 			if t.own == nil {
 				t.detach()
 			}
@@ -159,7 +161,7 @@ func (t *sharedTx) yielder(w *workspace) func() bool {
 // yields reports whether the running statement can continue without the turn.
 func (t *sharedTx) yields(w *workspace) bool {
 	pins := w.authorizer.volatile && w.authorizer.reads != nil // it changes the schema, and cannot be replayed
-	return !t.confined && !t.steady && !w.skipsLocked && !pins && (t.own != nil || t.mayDetach())
+	return !t.needsWriter && !t.mustKeepTurn && !w.skipsLocked && !pins && (t.own != nil || t.mayDetach())
 }
 
 // behind reports whether the transaction's workspace may lack a commit.
@@ -175,15 +177,15 @@ func (t *sharedTx) behind() bool {
 func (t *sharedTx) catchUp(in Statement) error {
 	rows, outdated := t.set.Missed()
 	switch {
-	case t.snapshot && !t.confined && (t.stale || (rows || outdated) && t.reads.isFirstLock(in)):
+	case t.snapshot && !t.needsWriter && (t.stale || (rows || outdated) && t.reads.isFirstLock(in)):
 		return t.advance()
-	case t.snapshot && !t.confined:
+	case t.snapshot && !t.needsWriter:
 		return nil
-	case t.confined, !t.set.Open():
+	case t.needsWriter, !t.set.Open():
 		return t.merge()
 	case in.Snapshot: // ROLLBACK TO would take copied rows out of the snapshot
 		return t.move(0)
-	case outdated && in.Continues && !t.stale && !t.steady:
+	case outdated && in.Continues && !t.stale && !t.mustKeepTurn:
 		return nil
 	case rows, outdated:
 		if err := t.wr.vacate(t); err != nil {
@@ -323,6 +325,6 @@ func (t *sharedTx) merge() error {
 	wr.w = t.takeOwn()
 	wr.resident = t
 	wr.pipe.File = wr.w.snap
-	wr.w.over.SetBase(wr.pipe)
+	wr.w.overlay.SetBase(wr.pipe)
 	return nil
 }

@@ -80,7 +80,7 @@ func TestSlowWriteStopsNobody(t *testing.T) {
 				if got != "[[101]]" {
 					t.Errorf("got %v, want [[101]]", got)
 				}
-				f.same()
+				f.checkFilesEqual()
 			})
 		}
 	}
@@ -159,7 +159,7 @@ func TestLongTransactionIsMergedOnce(t *testing.T) {
 		if n := writes.Load(); n < 2000 || n > 3*2000 {
 			t.Errorf("%d writes for 2000 rows beside %s", n, other)
 		}
-		f.same()
+		f.checkFilesEqual()
 	}
 }
 
@@ -263,7 +263,7 @@ func randomHistory(t *testing.T, seed uint64) (history []string) {
 		s.Close()
 	}
 
-	f.same()
+	f.checkFilesEqual()
 	return history
 }
 
@@ -353,7 +353,7 @@ func TestLostStatementLeavesSequences(t *testing.T) {
 		tx.stepAside()
 		f.expect("[[2]]", b, "SELECT "+next, "SELECT "+next)
 		f.closeIdle()
-		f.writer.tidy()
+		f.writer.cleanUp()
 		return true
 	})
 
@@ -402,7 +402,7 @@ func TestRollbackFreesAdvisoryLockWithoutTheTurn(t *testing.T) {
 	if err := f.writer.turn.Acquire(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
-	defer f.writer.leave()
+	defer f.writer.releaseTurn()
 
 	before := f.writer.locks.Advisories("", nil)
 	f.expect("[]", a, "ROLLBACK")

@@ -59,7 +59,7 @@ func (d *Database) uploader() uploader {
 
 // effectLimit returns how many bytes a transaction may change, and how to get a higher limit.
 func (d *Database) effectLimit() (bytes int64, remedy string) {
-	if d.engine.given.EffectBytes == 0 && d.uploader() == nil {
+	if d.engine.configured.EffectBytes == 0 && d.uploader() == nil {
 		return DefaultEffectBytes, "upgrade all nodes"
 	}
 	return d.engine.Limits.EffectBytes, "raise the setting sql-effect-size"

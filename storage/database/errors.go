@@ -119,8 +119,8 @@ var statesOfSQLite = map[int32]State{
 	lib.SQLITE_INTERRUPT:             StateCanceled,
 }
 
-// messages maps the prefixes of SQLite's messages to states, for errors without a specific code.
-var messages = [...]struct {
+// statesByMessage maps the prefixes of SQLite's messages to states, for errors without a specific code.
+var statesByMessage = [...]struct {
 	begin string
 	state State
 }{
@@ -182,7 +182,7 @@ func stateOf(s *sqliteError) State {
 		return StateInternal
 	}
 
-	for _, m := range messages {
+	for _, m := range statesByMessage {
 		if strings.HasPrefix(s.message, m.begin) {
 			return m.state
 		}

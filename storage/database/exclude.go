@@ -29,7 +29,7 @@ func (t *transaction) excludeOthers(ctx context.Context) error {
 		t.unlock = nil
 	}
 
-	t.shared = t.w.d.newStepClient(t.may, 0, t.until)
+	t.shared = t.w.d.newStepClient(t.privilege, 0, t.until)
 	_, err := t.shared.send(ctx, step{Kind: stepExclude}, Statement{}, nil)
 	if err != nil && !errors.Is(err, context.Canceled) {
 		return ErrVersion

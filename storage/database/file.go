@@ -15,16 +15,16 @@ import (
 // File applies replicated effects to a database. It is this node's only connection that writes to
 // the file, and is not safe for concurrent use.
 type File struct {
-	path    string
-	c       *conn
-	scratch [pageSize]byte
-	began   bool // a transaction with whole effects is open
-	stage   stage
-	givenUp string // the key of an upload for which the disk was too full
-	version uint64 // number of effects applied, including uncommitted ones
-	index   uint64 // log index of the last of them
-	pages   uint32
-	before  struct {
+	path            string
+	c               *conn
+	scratch         [pageSize]byte
+	began           bool // a transaction with whole effects is open
+	stage           stage
+	abandonedUpload string // the key of an upload for which the disk was too full
+	version         uint64 // number of effects applied, including uncommitted ones
+	index           uint64 // log index of the last of them
+	pages           uint32
+	before          struct {
 		version, index uint64
 		pages          uint32
 	}
@@ -118,7 +118,7 @@ func OpenFile(path string) (*File, error) {
 // remembers of pages that have since been overwritten, and could take the file for corrupt.
 func (f *File) ignoreSchema() error {
 	for _, sql := range []string{readPage, writePage} {
-		st, err := f.c.keep(sql)
+		st, err := f.c.cachedStatement(sql)
 		if err != nil {
 			return err
 		}

@@ -19,7 +19,7 @@ func TestSchemaGrowsAfterRestart(t *testing.T) {
 		f.must(s, fmt.Sprintf("CREATE TABLE t%d (a)", i))
 	}
 
-	f.same()
+	f.checkFilesEqual()
 }
 
 // reopen closes the file of a follower and opens it again.

@@ -128,7 +128,7 @@ func (w *workspace) applyPragma(kind StatementKind) error {
 		w.keys.mode = keysOff
 		return w.watchTables()
 	case kind.deferKeys != "":
-		if w.keys.deferred = kind.deferKeys == "ON"; !w.keys.deferred && w.unresolved() {
+		if w.keys.deferred = kind.deferKeys == "ON"; !w.keys.deferred && w.hasDeferredViolations() {
 			// SQLite is about to forget the violations that it has counted.
 			w.keys.unchecked = true
 			w.authorizer.untouched = map[string]bool{}

@@ -87,36 +87,36 @@ func (d *Database) forward(batch []*job) (here []*job) {
 	if !d.mayForward() {
 		return batch
 	}
-	var away []*job
+	var remoteJobs []*job
 	for _, j := range batch {
 		if j.here || j.ctx.Err() != nil {
 			here = append(here, j)
 		} else {
-			away = append(away, j)
+			remoteJobs = append(remoteJobs, j)
 		}
 	}
-	if len(away) == 0 {
+	if len(remoteJobs) == 0 {
 		return batch
 	}
-	jobs := make([]Job, len(away))
+	jobs := make([]Job, len(remoteJobs))
 	answered := make(chan struct{})
 	defer close(answered)
-	for i, j := range away {
+	for i, j := range remoteJobs {
 		jobs[i] = j.Job
 		jobs[i].Background = turnOf(j.ctx) != nil
 		remote := d.newStepClient(j.Privilege, 0, time.Time{})
 		jobs[i].ID = remote.id
 		defer context.AfterFunc(j.ctx, func() { remote.cancelUntil(answered) })()
 	}
-	answers, asked, err := d.host.RunElsewhere(context.WithoutCancel(away[0].ctx), jobs)
+	answers, asked, err := d.host.RunElsewhere(context.WithoutCancel(remoteJobs[0].ctx), jobs)
 	if !asked {
 		return batch
 	}
-	if err == nil && len(answers) != len(away) {
-		err = fail(StateUnknown, "", "the leader returned %d results for %d jobs", len(answers), len(away))
+	if err == nil && len(answers) != len(remoteJobs) {
+		err = fail(StateUnknown, "", "the leader returned %d results for %d jobs", len(answers), len(remoteJobs))
 	}
 	var misdirected []*job
-	for i, j := range away {
+	for i, j := range remoteJobs {
 		switch {
 		case err != nil:
 			j.finish(err)
@@ -132,7 +132,7 @@ func (d *Database) forward(batch []*job) (here []*job) {
 				j.result.Outcomes[k].Text = j.Statements[k].SQL
 			}
 
-			if err := j.keepRows(); err != nil {
+			if err := j.reserveRows(); err != nil {
 				j.finish(fail(StateUnknown, "do not repeat it; next time, return less of each row",
 					"the statement was committed, but its rows could not be returned: %v", err))
 				continue
@@ -161,7 +161,7 @@ func (d *Database) Hold(ctx context.Context, most time.Duration) (release func()
 	}
 
 	d.writer.pause()
-	open := sync.OnceFunc(d.writer.leave)
+	open := sync.OnceFunc(d.writer.releaseTurn)
 	timer := time.AfterFunc(min(most, MaxHold), open)
 	return func() { timer.Stop(); open() }, nil
 }

@@ -93,13 +93,13 @@ func TestHoldEnds(t *testing.T) {
 	f.must(f.session(), "INSERT INTO t VALUES (1)")
 }
 
-// holder notes for how long a transaction wants others to wait.
-type holder struct {
+// holdRecorder notes for how long a transaction wants others to wait.
+type holdRecorder struct {
 	*replica
 	most []time.Duration
 }
 
-func (h *holder) HoldElsewhere(_ context.Context, most time.Duration) (func(), bool) {
+func (h *holdRecorder) HoldElsewhere(_ context.Context, most time.Duration) (func(), bool) {
 	h.most = append(h.most, most)
 	return nil, false
 }
@@ -109,7 +109,7 @@ func TestLongTransactionHoldsLonger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, Limits{})
 		f.must(f.session(), "CREATE TABLE n (i INTEGER); INSERT INTO n VALUES (0)")
-		host := &holder{replica: f.log}
+		host := &holdRecorder{replica: f.log}
 		other := NewEngine(Limits{}, nil).Database(f.log.files[1].Path(), host)
 		t.Cleanup(other.Close)
 

@@ -19,7 +19,7 @@ import (
 
 // functionNames numbers the functions, because SQLite cannot hold a Go value.
 var functionNames = slices.Concat(slices.Sorted(maps.Keys(builtin.All)),
-	slices.Sorted(maps.Keys(contextual)))
+	slices.Sorted(maps.Keys(contextualFunctions)))
 
 // function is one of [functionNames], with its definition.
 type function struct {
@@ -31,7 +31,7 @@ type function struct {
 
 var functions = func() (all []function) {
 	for _, name := range functionNames {
-		all = append(all, function{name, builtin.All[name], contextual[name], shortcuts[name]})
+		all = append(all, function{name, builtin.All[name], contextualFunctions[name], shortcuts[name]})
 	}
 	return all
 }()
@@ -41,7 +41,7 @@ var functions = func() (all []function) {
 func (c *conn) addFunctions() error {
 	for i, name := range functionNames {
 		flags := int32(lib.SQLITE_UTF8 | lib.SQLITE_INNOCUOUS)
-		if contextual[name].Kind == sqlfunc.Stable {
+		if contextualFunctions[name].Kind == sqlfunc.Stable {
 			flags |= lib.SQLITE_DETERMINISTIC
 		}
 

@@ -17,8 +17,8 @@ type guardingHost interface {
 	Guards() ([]sqlhook.Guard, error)
 }
 
-// guarding is a connection's state for guarded tables.
-type guarding struct {
+// guardState is a connection's state for guarded tables.
+type guardState struct {
 	tables  []sqlhook.Guard
 	before  []guardedShape // at the transaction's first change of the schema; nil until then
 	refused bool           // a guard has failed a statement whose rows are written

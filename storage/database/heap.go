@@ -11,8 +11,8 @@ const (
 	// maxCopied limits the copy of a row or of a function's arguments. SQLite may hold a single
 	// value that is copied for each column.
 	maxCopied = 128 << 20
-	// maxKept limits the memory of a cached prepared statement.
-	maxKept = 1 << 20
+	// maxCachedBytes limits the memory of a cached prepared statement.
+	maxCachedBytes = 1 << 20
 )
 
 var (
@@ -69,8 +69,8 @@ func (h *heap) take(n int64) error {
 	return err
 }
 
-// heavy reports whether the connection holds too much to be kept while it is idle.
-func (h *heap) heavy() bool { return h.borrowed > 0 }
+// isBorrowing reports whether the connection holds too much to be kept while it is idle.
+func (h *heap) isBorrowing() bool { return h.borrowed > 0 }
 
 func (c *conn) limitHeap() { sqliteos.Meter(c.tls, c.heap.grow) }
 

@@ -73,7 +73,7 @@ func TestHeapSpentByOthers(t *testing.T) {
 	if err := f.log.files[0].c.exec("SELECT zeroblob(?) || 1", int64(2*ownHeap)); err != nil {
 		t.Error("the connection of apply:", err)
 	}
-	f.same()
+	f.checkFilesEqual()
 }
 
 func TestHeapIsNotSpentOnTheFeed(t *testing.T) {

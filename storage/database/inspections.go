@@ -117,7 +117,7 @@ func (w *workspace) readDefinitions(ctx context.Context, in Statement) *Rows {
 	cheap := sqliteos.ReadsOnlyDefinitions(st.p)
 	st.free(kept)
 
-	rows := &Rows{most: maxRepeatedBytes}
+	rows := &Rows{maxBytes: maxRepeatedBytes}
 	if !cheap || w.inspect(ctx, in, rows) != nil {
 		return nil
 	}

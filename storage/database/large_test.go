@@ -32,7 +32,7 @@ func lower[T any](t *testing.T, threshold *T, to T) {
 // Pages, journals, sorts and parked rows all exceed the memory here, and SQLite's cache too.
 func TestTransactionLargerThanMemory(t *testing.T) {
 	f := newFixture(t, Limits{})
-	f.engine.Budget.most = 1 << 20
+	f.engine.Budget.maxBytes = 1 << 20
 	f.engine.space.Resident = 16
 	f.engine.SetSpool(t.TempDir(), nil)
 	a, b := f.session(), f.session()
@@ -43,7 +43,7 @@ func TestTransactionLargerThanMemory(t *testing.T) {
 	f.expect("[]", a, "ROLLBACK TO s", "CREATE INDEX big_s ON big (s)", "COMMIT")
 	f.must(a, "VACUUM")
 	f.expect("[[3000 2]]", b, "SELECT sum(i), (SELECT sum(n) FROM t) FROM big")
-	f.same()
+	f.checkFilesEqual()
 	f.awaitEmptyBudget()
 
 	if left, _ := os.ReadDir(f.engine.Disk.Dir); len(left) > 0 {
@@ -57,7 +57,7 @@ func TestSpoolFillsUp(t *testing.T) {
 	s := f.session()
 	f.must(s, twoRows+"; CREATE TABLE big (i, s);"+numbers(3000)+"INSERT INTO big SELECT 0, zeroblob(3000) FROM n")
 	var room atomic.Int64
-	f.engine.Budget.most = 1 << 20
+	f.engine.Budget.maxBytes = 1 << 20
 	f.engine.space.Resident = 16
 	f.engine.SetSpool(t.TempDir(), func() bool { return room.Add(-1) < 0 })
 
@@ -75,7 +75,7 @@ func TestSpoolFillsUp(t *testing.T) {
 	}
 
 	f.expect("[[3000]]", s, "SELECT sum(i) FROM big")
-	f.same()
+	f.checkFilesEqual()
 }
 
 // waits reports whether a statement would wait for a lock.
@@ -222,6 +222,6 @@ func TestRefusedCommitEndsNoOtherTransaction(t *testing.T) {
 		f.expect("[]", detached, "COMMIT")
 		f.expect("[[102 101]]", parked, "COMMIT", "SELECT count(*), sum(n) FROM t")
 		f.expect("[[2]]", s, "CREATE TABLE lost (n)", "SELECT "+next)
-		f.same()
+		f.checkFilesEqual()
 	}
 }

@@ -47,24 +47,24 @@ type conn struct {
 
 	rowHook
 	locker
-	observer *observer // of a serializable transaction's statement, or nil
-	guards   guarding
-	mailView MailViews // nil: there are none
-	writer   *writer   // nil unless this is one of its connections
-	attempt  uint64    // identifies the running statement or job to the counters
-	tx       *sharedTx // whose statement is running; nil for a job
-	drawing  bool      // a function holds the mutex of the counters
+	observer      *observer // of a serializable transaction's statement, or nil
+	guards        guardState
+	mailView      MailViews // nil: there are none
+	writer        *writer   // nil unless this is one of its connections
+	attempt       uint64    // identifies the running statement or job to the counters
+	tx            *sharedTx // whose statement is running; nil for a job
+	holdsCounters bool      // a function holds the mutex of the counters
 
-	plain map[string]*stmt // the cache of [conn.Query]
-	kept  map[string]*stmt // cached prepared statements, by text
-	order []string         // keys of kept, least recently used first
+	plain      map[string]*stmt // the cache of [conn.Query]
+	cache      map[string]*stmt // cached prepared statements, by text
+	cacheOrder []string         // keys of kept, least recently used first
 }
 
 // conns maps handles to open connections, because a C callback cannot carry a Go value.
 var conns cptr.Handles[*conn]
 
-// keptStatements limits the cached statements of a connection.
-const keptStatements = 64
+// maxCachedStatements limits the cached statements of a connection.
+const maxCachedStatements = 64
 
 // busyTimeout is how long a statement waits for a lock, in milliseconds.
 const busyTimeout = 5000
@@ -91,7 +91,7 @@ func openConn(path string, flags int32, vfs string) (*conn, error) {
 	defer libc.Xfree(tls, pointer)
 
 	rc := lib.Xsqlite3_open_v2(tls, name, pointer, flags|lib.SQLITE_OPEN_NOMUTEX, vfsName)
-	c := &conn{tls: tls, db: *cptr.At[uintptr](pointer), kept: map[string]*stmt{}, account: new(int64)}
+	c := &conn{tls: tls, db: *cptr.At[uintptr](pointer), cache: map[string]*stmt{}, account: new(int64)}
 	c.statistics = stats.NewCollector(tls, c.db)
 	c.groups = map[uintptr]*pgfunc.Group{}
 
@@ -129,7 +129,7 @@ func (c *conn) close() error {
 	}
 
 	c.nesting.clear()
-	for _, st := range c.kept {
+	for _, st := range c.cache {
 		st.finalize()
 	}
 
@@ -220,7 +220,7 @@ func (c *conn) exec(sql string, args ...Value) error {
 
 // row executes and caches one of Trivet's own statements, and passes its first row to scan.
 func (c *conn) row(sql string, scan func(*stmt), args ...Value) (found bool, err error) {
-	st, err := c.keep(sql)
+	st, err := c.cachedStatement(sql)
 	if err != nil {
 		return false, err
 	}
@@ -242,9 +242,9 @@ func (c *conn) row(sql string, scan func(*stmt), args ...Value) (found bool, err
 	}
 }
 
-// keep returns the cached prepared statement for sql, which must be a single statement.
-func (c *conn) keep(sql string) (*stmt, error) {
-	if st := c.kept[sql]; st != nil {
+// cachedStatement returns the cached prepared statement for sql, which must be a single statement.
+func (c *conn) cachedStatement(sql string) (*stmt, error) {
+	if st := c.cache[sql]; st != nil {
 		c.use(sql)
 		return st, nil
 	}
@@ -257,25 +257,25 @@ func (c *conn) keep(sql string) (*stmt, error) {
 		return nil, &Error{State: StateSyntax, Message: "the statement is empty"}
 	}
 
-	if len(c.kept) >= keptStatements {
-		oldest := c.order[0]
-		c.order = c.order[1:]
-		c.kept[oldest].finalize()
-		delete(c.kept, oldest)
+	if len(c.cache) >= maxCachedStatements {
+		oldest := c.cacheOrder[0]
+		c.cacheOrder = c.cacheOrder[1:]
+		c.cache[oldest].finalize()
+		delete(c.cache, oldest)
 	}
 
-	c.kept[sql] = st
-	c.order = append(c.order, sql)
+	c.cache[sql] = st
+	c.cacheOrder = append(c.cacheOrder, sql)
 	return st, nil
 }
 
 // use marks a cached statement as most recently used.
 func (c *conn) use(sql string) {
-	last := len(c.order) - 1
+	last := len(c.cacheOrder) - 1
 	for i := last; i >= 0; i-- {
-		if c.order[i] == sql {
-			copy(c.order[i:], c.order[i+1:])
-			c.order[last] = sql
+		if c.cacheOrder[i] == sql {
+			copy(c.cacheOrder[i:], c.cacheOrder[i+1:])
+			c.cacheOrder[last] = sql
 			return
 		}
 	}
@@ -283,12 +283,12 @@ func (c *conn) use(sql string) {
 
 // forget removes a statement from the cache.
 func (c *conn) forget(sql string) {
-	if st := c.kept[sql]; st != nil {
+	if st := c.cache[sql]; st != nil {
 		st.finalize()
-		delete(c.kept, sql)
-		for i, s := range c.order {
+		delete(c.cache, sql)
+		for i, s := range c.cacheOrder {
 			if s == sql {
-				c.order = append(c.order[:i], c.order[i+1:]...)
+				c.cacheOrder = append(c.cacheOrder[:i], c.cacheOrder[i+1:]...)
 				break
 			}
 		}

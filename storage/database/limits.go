@@ -69,18 +69,18 @@ const growthTime = 2 * time.Minute
 
 // extraTime returns how much a default time limit grows for a statement that began with some pages.
 func (w *workspace) extraTime(initial uint32) time.Duration {
-	added := max(w.over.Pages(), initial) - initial
+	added := max(w.overlay.Pages(), initial) - initial
 	return time.Duration(initial)*pageTime + min(time.Duration(added)*pageTime, growthTime)
 }
 
 // withStatementTime returns a context with the time limit of a statement in a transaction.
 func (w *workspace) withStatementTime(ctx context.Context) context.Context {
-	return w.withTime(ctx, w.d.engine.given.ReadTime, w.d.engine.Limits.ReadTime, math.MaxInt64)
+	return w.withTime(ctx, w.d.engine.configured.ReadTime, w.d.engine.Limits.ReadTime, math.MaxInt64)
 }
 
 // withWriteTime returns a context with the time limit of an autocommit write.
 func (w *workspace) withWriteTime(ctx context.Context) context.Context {
-	given, limits := w.d.engine.given, w.d.engine.Limits
+	given, limits := w.d.engine.configured, w.d.engine.Limits
 	// The default does not grow beyond the other limits.
 	longest := min(cmp.Or(given.ReadTime, longestTransaction), limits.TransactionTime)
 	return w.withTime(ctx, given.WriteTime, limits.WriteTime, max(longest-limits.WriteTime, 0))
@@ -92,7 +92,7 @@ func (w *workspace) withTime(ctx context.Context, given, limit, mostExtra time.D
 	if given != 0 {
 		return withPolledTimeout(ctx, limit)
 	}
-	initial := w.over.Pages()
+	initial := w.overlay.Pages()
 	return withExtendedTimeout(ctx, limit, func() time.Duration { return min(w.extraTime(initial), mostExtra) })
 }
 
@@ -115,18 +115,18 @@ var libraryLimits = [...]struct{ limit, value int32 }{
 
 // Budget limits memory that several users share, such as all overlays of a node.
 type Budget struct {
-	most int64
-	used atomic.Int64
+	maxBytes int64
+	used     atomic.Int64
 }
 
 // NewBudget returns a budget of the given size in bytes. 0 selects [DefaultBudget].
 func NewBudget(most int64) *Budget {
 	most = cmp.Or(most, DefaultBudget)
-	return &Budget{most: most}
+	return &Budget{maxBytes: most}
 }
 
 func (b *Budget) take(n int64) bool {
-	if b.used.Add(n) > b.most {
+	if b.used.Add(n) > b.maxBytes {
 		b.used.Add(-n)
 		return false
 	}

@@ -57,7 +57,7 @@ func (s *Session) lockForUpdate(ctx context.Context, timeout time.Duration) erro
 
 // lockAtBegin takes the write lock if the BEGIN of the new transaction asks for it.
 func (s *Session) lockAtBegin(ctx context.Context, in Statement) error {
-	if in.ReadCommitted || s.tx.may < PrivilegeWrite || s.db.tables != nil {
+	if in.ReadCommitted || s.tx.privilege < PrivilegeWrite || s.db.tables != nil {
 		return nil
 	}
 	if !in.Lock && !in.has("IMMEDIATE", "EXCLUSIVE") {
@@ -94,7 +94,7 @@ func (t *transaction) replay(ctx context.Context, w *workspace) bool {
 			break
 		}
 
-		out, err := w.sameAnswer(ctx, &job, outcomes)
+		out, err := w.rerunStatement(ctx, &job, outcomes)
 		if err != nil {
 			return false
 		}

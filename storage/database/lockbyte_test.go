@@ -17,9 +17,9 @@ const (
 	headerPages  = 28
 )
 
-// grown makes files of so many pages, of which none but the first was ever used: they take no
+// growFiles makes files of so many pages, of which none but the first was ever used: they take no
 // room on the disk.
-func (f *fixture) grown(pages uint32) {
+func (f *fixture) growFiles(pages uint32) {
 	f.t.Helper()
 	for i, file := range f.log.files {
 		if err := file.Close(); err != nil {
@@ -97,7 +97,7 @@ func TestLockBytePage(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, Limits{})
-			f.grown(test.before)
+			f.growFiles(test.before)
 			f.log.alter = test.alter
 			s := f.session()
 			f.must(s, "CREATE TABLE t (a)")
@@ -128,7 +128,7 @@ func TestLockBytePage(t *testing.T) {
 // TestLargestDatabase: the statement that would cross the limit says so, and the others go on.
 func TestLargestDatabase(t *testing.T) {
 	f := newFixture(t, Limits{})
-	f.grown(maxPages - 5)
+	f.growFiles(maxPages - 5)
 	s := f.session()
 	f.must(s, "CREATE TABLE t (a)")
 

@@ -99,13 +99,13 @@ func (s *tableSet) connect(tls *libc.TLS, db uintptr, t *Table, into uintptr) in
 		return lib.SQLITE_NOMEM
 	}
 
-	cptr.At[tableHead](pointer).id = connecteds.Add(&connected{set: s, table: t})
+	cptr.At[tableHead](pointer).id = connectedTables.Add(&connectedTable{set: s, table: t})
 	*cptr.At[uintptr](into) = pointer
 	return lib.SQLITE_OK
 }
 
 func disconnectTable(tls *libc.TLS, pointer uintptr) int32 {
-	connecteds.Drop(cptr.At[tableHead](pointer).id)
+	connectedTables.Drop(cptr.At[tableHead](pointer).id)
 	libc.Xfree(tls, pointer)
 	return lib.SQLITE_OK
 }
@@ -132,7 +132,7 @@ const (
 
 // bestIndex selects the constraints that are passed to the table, and estimates the cost.
 func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
-	t := connecteds.Of(cptr.At[tableHead](pointer).id)
+	t := connectedTables.Of(cptr.At[tableHead](pointer).id)
 	info := cptr.At[lib.Tsqlite3_index_info](infoPointer)
 	q := TableQuery{used: info.FcolUsed}
 	rows, unkeyed := tableSize, 1.0
@@ -268,7 +268,7 @@ func openScan(tls *libc.TLS, table, into uintptr) int32 {
 		return lib.SQLITE_NOMEM
 	}
 
-	s := &scan{at: connecteds.Of(cptr.At[tableHead](table).id)}
+	s := &scan{at: connectedTables.Of(cptr.At[tableHead](table).id)}
 	s.pinner.Pin(s)
 	head := cptr.At[cursorHead](pointer)
 	head.id = scans.Add(s)

@@ -11,8 +11,8 @@ import (
 	"trivet/internal/pgsql/sqlfunc"
 )
 
-// contextual holds the functions that use the connection, by their names without the prefix.
-var contextual = func() map[string]sqlfunc.Function {
+// contextualFunctions holds the functions that use the connection, by their names without the prefix.
+var contextualFunctions = func() map[string]sqlfunc.Function {
 	all := maps.Clone(sqlfunc.All)
 	maps.Copy(all, lockFunctions())
 	maps.Copy(all, plpgsql.Functions)
@@ -26,7 +26,7 @@ type invocation struct {
 	c         *conn
 	context   *sqlfunc.Context // nil until needed, if the client sent none
 	report    *sqlfunc.Report  // nil until needed
-	may       Privilege
+	privilege Privilege
 	viewer    *mailview.Viewer
 	refreshed bool // the connection has checked the schema's version
 }
@@ -142,7 +142,7 @@ func (v *invocation) Query(sql string, args []any, row func([]any) error) (int64
 			"a function that was taken to only read has tried to write")
 	}
 	// Trivet's own statements have no privilege, but may evaluate the function of an index.
-	if err := st.permitted(max(v.may, PrivilegeRead)); err != nil {
+	if err := st.permitted(max(v.privilege, PrivilegeRead)); err != nil {
 		return 0, err
 	}
 	if err := st.bindParameters(Statement{Args: args}); err != nil {

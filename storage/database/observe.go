@@ -18,7 +18,7 @@ import (
 // observation records an execution of a statement, with all that a trial needs to reproduce it.
 type observation struct {
 	in        Statement
-	may       Privilege
+	privilege Privilege
 	lastID    int64
 	savepoint bool // it is SAVEPOINT, RELEASE or ROLLBACK TO
 	inputs
@@ -46,7 +46,7 @@ const (
 )
 
 func newObservation(j *Job) *observation {
-	o := &observation{in: j.Statements[0], may: j.Privilege, lastID: j.LastID}
+	o := &observation{in: j.Statements[0], privilege: j.Privilege, lastID: j.LastID}
 	o.size = observationBytes + int64(len(o.in.SQL)) + sizeOf(o.in.Args)
 	rand.Read(o.seed[:])
 	return o
@@ -97,10 +97,10 @@ func (w *workspace) runObserved(ctx context.Context, o *observation, v *observer
 		return Outcome{}, 0, err
 	}
 
-	seen := newAnswer(sink)
+	seen := newResultDigest(sink)
 	v.random = mathrand.NewChaCha8(v.seed)
 	w.observer = v
-	out, err := w.statement(ctx, o.in, o.may, seen)
+	out, err := w.statement(ctx, o.in, o.privilege, seen)
 	w.observer = nil
 
 	if err != nil {
@@ -176,7 +176,7 @@ func (v *observer) noteChange(c *conn, op int32) {
 		return
 	}
 
-	change := newAnswer(nil)
+	change := newResultDigest(nil)
 	change.text(byte(op), c.table)
 	for column := range lib.Xsqlite3_preupdate_count(c.tls, c.db) {
 		if op != lib.SQLITE_INSERT {

@@ -27,7 +27,7 @@ func (s *Session) runPrivate(ctx context.Context, in Statement, sink Sink) (out 
 		t.shared = nil
 	}
 
-	if in.Lock && t.unlock == nil && t.may >= PrivilegeWrite {
+	if in.Lock && t.unlock == nil && t.privilege >= PrivilegeWrite {
 		if err = s.lockForUpdate(ctx, in.Patience); err == errLocked {
 			return out, "", err
 		}
@@ -65,8 +65,8 @@ func (s *Session) enter(ctx context.Context) error {
 		return fail("53300", "try again later", "too many transactions are open on this node")
 	}
 
-	if s.lost > 0 && s.tx.unlock == nil {
-		s.tx.unlock, _ = s.db.hold(ctx, s.lost)
+	if s.conflictedDuration > 0 && s.tx.unlock == nil {
+		s.tx.unlock, _ = s.db.hold(ctx, s.conflictedDuration)
 	}
 
 	s.tx.begun = time.Now()
@@ -103,7 +103,7 @@ func (t *transaction) check() error {
 // statement executes one statement on the transaction's overlay.
 func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out Outcome, rest string, err error) {
 	w := s.tx.w
-	undo, err := w.ready(in, s.tx.may)
+	undo, err := w.ready(in, s.tx.privilege)
 	if err != nil {
 		return out, "", clientError(ctx, w.explain(err))
 	}
@@ -130,17 +130,17 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 	}
 	defer st.free(kept)
 
-	if err := st.permitted(s.tx.may); err != nil {
+	if err := st.permitted(s.tx.privilege); err != nil {
 		return out, "", err
 	}
-	if err := st.fill(in, s.tx.may); err != nil {
+	if err := st.fill(in, s.tx.privilege); err != nil {
 		return out, "", clientError(ctx, err)
 	}
 
 	ctx, cancel := s.db.withTimeout(w.withStatementTime(ctx), time.Until(s.tx.until))
 	defer cancel()
 
-	text, seen, began := out.Text, newAnswer(sink), time.Now()
+	text, seen, began := out.Text, newResultDigest(sink), time.Now()
 	out, err = w.executeTallied(ctx, in, st, seen, s.db.engine.Limits.ResultBytes)
 	out.Text = text
 
@@ -171,13 +171,13 @@ func (s *Session) runAppending(ctx context.Context, in Statement, sink Sink) (
 	if how := in.ending(); how != "" && t.shared != nil {
 		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, true, s.finish(ctx, how)
 	}
-	if !in.Appends || s.lost > 0 || t.unlock != nil || len(t.rerun.statements) >= rerunStatements/2 ||
+	if !in.Appends || s.conflictedDuration > 0 || t.unlock != nil || len(t.rerun.statements) >= rerunStatements/2 ||
 		t.rerun.size+sizeOf(in.Args)+int64(len(in.SQL)) > rerunBytes/2 {
 		return out, false, nil
 	}
 
 	if t.shared == nil {
-		t.shared = s.db.newStepClient(t.may, s.lastID, t.until)
+		t.shared = s.db.newStepClient(t.privilege, s.lastID, t.until)
 		t.shared.appending, t.begun, t.lastID = true, time.Now(), s.lastID
 	}
 
@@ -187,7 +187,7 @@ func (s *Session) runAppending(ctx context.Context, in Statement, sink Sink) (
 	}
 
 	if r.Inserted != nil {
-		t.rerun.add(*r.Inserted, Outcome{Text: r.Inserted.SQL, Changed: 1}, newAnswer(nil), 0)
+		t.rerun.add(*r.Inserted, Outcome{Text: r.Inserted.SQL, Changed: 1}, newResultDigest(nil), 0)
 		s.lastID = t.shared.lastID
 	}
 	return r.Outcome, true, err
@@ -212,7 +212,7 @@ func (s *Session) appendAgain(ctx context.Context) error {
 	}
 
 	for _, in := range t.rerun.statements {
-		if _, err := t.w.statement(ctx, in, t.may, rowFunc(nil)); err != nil {
+		if _, err := t.w.statement(ctx, in, t.privilege, rowFunc(nil)); err != nil {
 			return cmp.Or(ctx.Err(), error(errSerialization))
 		}
 	}

@@ -42,14 +42,14 @@ func (s *Session) unreported() error {
 // share moves the transaction to the writer. The retry of a serializable one gets priority there.
 func (s *Session) share(in Statement) {
 	t := s.tx
-	t.shared = s.db.newStepClient(t.may, s.lastID, t.until)
+	t.shared = s.db.newStepClient(t.privilege, s.lastID, t.until)
 	t.serializable = in.Serializable
 	t.begun = time.Now()
 
-	if t.serializable && s.lost > 0 {
-		t.shared.priority = holdTime(s.lost)
+	if t.serializable && s.conflictedDuration > 0 {
+		t.shared.priority = holdTime(s.conflictedDuration)
 	}
-	s.lost = 0
+	s.conflictedDuration = 0
 }
 
 // runCommitted executes a statement of a transaction that locks rows. Until its first write or snapshot, each
@@ -65,7 +65,7 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, "", s.finish(ctx, how)
 	}
 
-	if in.Locking&sqlfunc.Weak != 0 && t.may < PrivilegeWrite { // a reader may ask for it, but holds nobody up
+	if in.Locking&sqlfunc.Weak != 0 && t.privilege < PrivilegeWrite { // a reader may ask for it, but holds nobody up
 		return Outcome{Kind: StatementKind{ReadOnly: true}, Text: in.SQL}, "", nil
 	}
 
@@ -75,14 +75,14 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 		}
 	}
 
-	if t.shared == nil && !in.Snapshot && !in.migrates(t.may) && !in.skipsReader(t.may) {
+	if t.shared == nil && !in.Snapshot && !in.migrates(t.privilege) && !in.skipsReader(t.privilege) {
 		if !s.Linearizable && in.readsLocally() {
 			if err := s.catchUp(ctx, in.Arrival); err != nil {
 				return out, "", err
 			}
 		}
 
-		out, rest, writes, err := s.runReading(ctx, in, t.may, sink)
+		out, rest, writes, err := s.runReading(ctx, in, t.privilege, sink)
 		if err != nil || !writes {
 			return out, rest, err
 		}
@@ -98,15 +98,15 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 	t.noSavepoint = r.NoSavepoint
 
 	if err != nil && t.serializable && StateOf(err) == StateConflict {
-		s.lost = time.Since(t.begun)
+		s.conflictedDuration = time.Since(t.begun)
 	}
 	return r.Outcome, "", err
 }
 
 // migrates reports whether the statement is an owner's write that was translated for one version of
 // the schema. No reader then needs to load that version to find out that it writes.
-func (in Statement) migrates(may Privilege) bool {
-	if in.Schema == nil || in.Alone || may < PrivilegeOwn {
+func (in Statement) migrates(privilege Privilege) bool {
+	if in.Schema == nil || in.Alone || privilege < PrivilegeOwn {
 		return false
 	}
 
@@ -116,10 +116,10 @@ func (in Statement) migrates(may Privilege) bool {
 
 // skipsReader reports whether the statement is a permitted write under READ COMMITTED. Only the writer
 // then prepares it.
-func (in Statement) skipsReader(may Privilege) bool {
+func (in Statement) skipsReader(privilege Privilege) bool {
 	switch in.verb() {
 	case "INSERT", "UPDATE", "DELETE":
-		return in.ReadCommitted && in.Alone && may >= PrivilegeWrite && len(in.SQL) <= MaxStatement
+		return in.ReadCommitted && in.Alone && privilege >= PrivilegeWrite && len(in.SQL) <= MaxStatement
 	}
 	return false
 }

@@ -57,7 +57,7 @@ func (r *rerun) mark(sql string) {
 }
 
 // add records a statement and the digest of its result.
-func (r *rerun) add(in Statement, out Outcome, seen *answer, took time.Duration) {
+func (r *rerun) add(in Statement, out Outcome, seen *resultDigest, took time.Duration) {
 	if r.abandoned {
 		return
 	}
@@ -95,8 +95,8 @@ func (r *rerun) correctInsertIDs(outcomes []Outcome) {
 // giveUp discards the record, so the transaction conflicts with any concurrent change.
 func (r *rerun) giveUp() { *r = rerun{abandoned: true} }
 
-// kept copies a parameter whose bytes the caller may reuse.
-func kept(v Value) Value {
+// cloneValue copies a parameter whose bytes the caller may reuse.
+func cloneValue(v Value) Value {
 	if b, ok := v.([]byte); ok {
 		return append([]byte{}, b...)
 	}
@@ -121,10 +121,10 @@ func (t *transaction) tryLock(ctx context.Context) (release func(), err error) {
 	case !d.writer.turn.TryAcquire(nil):
 		return nil, ErrVersion
 	case !d.writer.isQuiet():
-		d.writer.leave()
+		d.writer.releaseTurn()
 		return nil, ErrVersion
 	}
-	return d.writer.leave, nil
+	return d.writer.releaseTurn, nil
 }
 
 // writing reports whether the open transaction has changed anything.
@@ -154,7 +154,7 @@ func (s *Session) commitByRerun(ctx context.Context, t *transaction) error {
 
 func (t *transaction) asJob() Job {
 	r := &t.rerun
-	return Job{Statements: r.statements, Answers: r.answers, Reports: r.reports, Privilege: t.may, LastID: t.lastID}
+	return Job{Statements: r.statements, Answers: r.answers, Reports: r.reports, Privilege: t.privilege, LastID: t.lastID}
 }
 
 // drawnBy returns the last value that statements have drawn from each sequence.
@@ -168,9 +168,9 @@ func drawnBy(outcomes []Outcome) map[int64]int64 {
 	return drawn
 }
 
-// sameAnswer executes the statement of a job that follows the earlier ones, and fails if its result differs
+// rerunStatement executes the statement of a job that follows the earlier ones, and fails if its result differs
 // from the recorded one. Its currval and lastval return what those have drawn this time.
-func (w *workspace) sameAnswer(ctx context.Context, j *Job, earlier []Outcome) (Outcome, error) {
+func (w *workspace) rerunStatement(ctx context.Context, j *Job, earlier []Outcome) (Outcome, error) {
 	i := len(earlier)
 	in := j.Statements[i]
 	if in.Context != nil && in.Context.Drawn != nil {
@@ -178,7 +178,7 @@ func (w *workspace) sameAnswer(ctx context.Context, j *Job, earlier []Outcome) (
 		maps.Copy(in.Context.Drawn, drawnBy(earlier))
 	}
 
-	seen := newAnswer(nil)
+	seen := newResultDigest(nil)
 	out, err := w.statement(ctx, in, j.Privilege, seen)
 	otherReport := i < len(j.Reports) && reportDigest(out.Report) != j.Reports[i]
 	if err != nil || i >= len(j.Answers) || seen.sum(out) != j.Answers[i] || otherReport {
@@ -194,78 +194,78 @@ func (t *transaction) reportRedrawn(out *Outcome) {
 	}
 }
 
-// answer is a sink that computes a digest of a statement's result.
-type answer struct {
+// resultDigest is a sink that computes a digest of a statement's result.
+type resultDigest struct {
 	to     Sink // nil if the rows are not needed
 	digest xxhash.Digest
 	number [9]byte
 }
 
-func newAnswer(to Sink) *answer {
-	a := &answer{to: to}
-	a.digest.Reset()
-	return a
+func newResultDigest(to Sink) *resultDigest {
+	d := &resultDigest{to: to}
+	d.digest.Reset()
+	return d
 }
 
 // Columns implements [Sink].
-func (a *answer) Columns(columns []Column) error {
+func (d *resultDigest) Columns(columns []Column) error {
 	for _, c := range columns {
-		a.text('n', c.Name)
-		a.text('d', c.Declared)
+		d.text('n', c.Name)
+		d.text('d', c.Declared)
 	}
 
-	if a.to == nil {
+	if d.to == nil {
 		return nil
 	}
-	return a.to.Columns(columns)
+	return d.to.Columns(columns)
 }
 
 // Row implements [Sink].
-func (a *answer) Row(row []Value) error {
+func (d *resultDigest) Row(row []Value) error {
 	for _, v := range row {
-		a.value(v)
+		d.value(v)
 	}
 
-	if a.to == nil {
+	if d.to == nil {
 		return nil
 	}
-	return a.to.Row(row)
+	return d.to.Row(row)
 }
 
-func (a *answer) value(v Value) {
+func (d *resultDigest) value(v Value) {
 	switch v := v.(type) {
 	case nil:
-		a.put('0', 0)
+		d.put('0', 0)
 	case int64:
-		a.put('i', uint64(v))
+		d.put('i', uint64(v))
 	case float64:
-		a.put('f', math.Float64bits(v))
+		d.put('f', math.Float64bits(v))
 	case string:
-		a.text('s', v)
+		d.text('s', v)
 	case []byte:
-		a.put('b', uint64(len(v)))
-		a.digest.Write(v)
+		d.put('b', uint64(len(v)))
+		d.digest.Write(v)
 	}
 }
 
-func (a *answer) put(kind byte, n uint64) {
-	a.number[0] = kind
-	binary.BigEndian.PutUint64(a.number[1:], n)
-	a.digest.Write(a.number[:])
+func (d *resultDigest) put(kind byte, n uint64) {
+	d.number[0] = kind
+	binary.BigEndian.PutUint64(d.number[1:], n)
+	d.digest.Write(d.number[:])
 }
 
-func (a *answer) text(kind byte, s string) {
-	a.put(kind, uint64(len(s)))
-	a.digest.WriteString(s)
+func (d *resultDigest) text(kind byte, s string) {
+	d.put(kind, uint64(len(s)))
+	d.digest.WriteString(s)
 }
 
 // sum returns the digest of the rows and of the number of changed rows. Neighbouring releases must agree on it.
-func (a *answer) sum(out Outcome) uint64 {
-	a.put('c', uint64(out.Changed))
+func (d *resultDigest) sum(out Outcome) uint64 {
+	d.put('c', uint64(out.Changed))
 	if out.Tally != nil {
-		a.put('t', out.Tally.Digest())
+		d.put('t', out.Tally.Digest())
 	}
-	return a.digest.Sum64()
+	return d.digest.Sum64()
 }
 
 // reportDigest returns the digest of a statement's notices and changed settings. r may be nil.

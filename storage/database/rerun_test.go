@@ -10,8 +10,8 @@ import (
 	"trivet/internal/pgsql/sqlfunc"
 )
 
-// TestOthersDuringTransaction: a COMMIT fails only if the client has seen what others have changed meanwhile.
-func TestOthersDuringTransaction(t *testing.T) {
+// TestCommitAfterConcurrentChanges: a COMMIT fails only if the client has seen what others have changed meanwhile.
+func TestCommitAfterConcurrentChanges(t *testing.T) {
 	tests := []struct {
 		name, statements, others string
 		want                     State // of COMMIT; empty: it is done
@@ -61,7 +61,7 @@ func TestOthersDuringTransaction(t *testing.T) {
 			if got := strings.Join(rows, ", "); got != test.rows {
 				t.Errorf("%s, not %s", got, test.rows)
 			}
-			f.same()
+			f.checkFilesEqual()
 		})
 	}
 }
@@ -119,7 +119,7 @@ func TestTransactionsOnTwoNodes(t *testing.T) {
 	if got := f.must(f.session(), "SELECT min(i), max(i) FROM n"); fmt.Sprint(got) != fmt.Sprintf("[[%d %d]]", each, each) {
 		t.Errorf("%v", got)
 	}
-	f.same()
+	f.checkFilesEqual()
 }
 
 func TestRerunCorrectsInsertID(t *testing.T) {

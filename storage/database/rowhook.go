@@ -239,16 +239,16 @@ func (c *conn) SetViolations(counts [2]int64) {
 // DeferredKeys implements [writeset.Database].
 func (c *conn) DeferredKeys(table string) []int { return sqliteos.DeferredKeys(c.db, table) }
 
-// change describes a statement that is about to run on the writer. Once it has run, done returns
+// trackChange describes a statement that is about to run on the writer. Once it has run, done returns
 // the description for package writeset.
-func (w *workspace) change(in Statement, may Privilege) (done func() writeset.Statement, err error) {
-	if in.Schema == nil || !w.knows(in.Schema) || in.redefines() { // or else [workspace.ready] checks it
+func (w *workspace) trackChange(in Statement, privilege Privilege) (done func() writeset.Statement, err error) {
+	if in.Schema == nil || !w.hasSchemaVersion(in.Schema) || in.redefines() { // or else [workspace.ready] checks it
 		if err := w.refreshSchema(); err != nil {
 			return nil, err
 		}
 	}
 
-	st := writeset.Statement{Locking: in.Locking, Replay: func() writeset.Replay { return replayOf(in, may) }}
+	st := writeset.Statement{Locking: in.Locking, Replay: func() writeset.Replay { return replayOf(in, privilege) }}
 	if in.redefines() {
 		rewrites := func(e schema.Edit) bool { return e.SQL != "" || e.NewName != "" }
 		appends := in.verb() == "ANALYZE" || in.verb() == "CREATE" && !slices.ContainsFunc(in.Edits, rewrites)
@@ -287,7 +287,7 @@ func (in Statement) redefines() bool {
 }
 
 // replayOf returns a function that runs a statement again, on whichever schema version.
-func replayOf(in Statement, may Privilege) writeset.Replay {
+func replayOf(in Statement, privilege Privilege) writeset.Replay {
 	in = in.clone()
 	in.Schema = nil
 	in.MaxChange = 0
@@ -296,7 +296,7 @@ func replayOf(in Statement, may Privilege) writeset.Replay {
 		w := on.(*workspace)
 		ctx, cancel := w.d.withTimeout(context.Background(), w.d.engine.Limits.TransactionTime)
 		defer cancel()
-		_, err := w.statement(ctx, in, may, rowFunc(nil))
+		_, err := w.statement(ctx, in, privilege, rowFunc(nil))
 		if err != nil && in.verb() == "ANALYZE" && StateOf(err) == StateUndefined { // it does not lock its table
 			return nil
 		}

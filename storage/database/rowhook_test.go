@@ -25,6 +25,6 @@ func TestWrittenIndexEntriesSurvive(t *testing.T) {
 		f.expect("[]", a, "BEGIN", "UPDATE t SET n = 2")
 		f.expect("[]", b, "DELETE FROM "+entries)
 		f.expect("[[0]]", a, "COMMIT", "SELECT count(*) FROM "+entries)
-		f.same()
+		f.checkFilesEqual()
 	}
 }

@@ -40,7 +40,7 @@ func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) 
 		return nil, err
 	}
 
-	rows := Rows{most: maxInspected}
+	rows := Rows{maxBytes: maxInspected}
 	if c := s.lockingClient(); c != nil {
 		_, err := c.run(ctx, stepInspect, in, &rows)
 		s.checkOpen(err)
@@ -66,7 +66,7 @@ func (s *Session) admitInspection(ctx context.Context, in Statement) (err error)
 }
 
 func (c *conn) inspect(ctx context.Context, in Statement, sink Sink) error {
-	if st := c.kept[in.SQL]; st != nil && st.info.ReadOnly && sqliteos.ReadsOnlyDefinitions(st.p) {
+	if st := c.cache[in.SQL]; st != nil && st.info.ReadOnly && sqliteos.ReadsOnlyDefinitions(st.p) {
 		sqliteos.IgnoreSchema(st.p)
 	} else if err := c.refreshSchema(); err != nil {
 		return err
@@ -90,28 +90,30 @@ func (w *workspace) setSchemaVersion(version int64) error {
 	return cmp.Or(err, w.refreshSchema())
 }
 
-// knows reports whether version is nil or the connection's schema version.
-func (c *conn) knows(version *int64) bool { return version == nil || *version == c.schemaVersion() }
+// hasSchemaVersion reports whether version is nil or the connection's schema version.
+func (c *conn) hasSchemaVersion(version *int64) bool {
+	return version == nil || *version == c.schemaVersion()
+}
 
 // checkSchema returns errStale unless version is nil or the file's current schema version.
 func (c *conn) checkSchema(version *int64) error {
 	if version == nil {
 		return nil
 	}
-	if err := c.refreshSchema(); err != nil || c.knows(version) {
+	if err := c.refreshSchema(); err != nil || c.hasSchemaVersion(version) {
 		return err
 	}
 	return errStale
 }
 
 // ready configures the workspace for a statement, and returns a function that undoes that.
-func (w *workspace) ready(in Statement, may Privilege) (undo func(), err error) {
-	undoMode, err := w.setMode(in, may)
+func (w *workspace) ready(in Statement, privilege Privilege) (undo func(), err error) {
+	undoMode, err := w.setMode(in, privilege)
 	if err != nil || in.MaxChange <= 0 {
 		return undoMode, err
 	}
 
-	undoLimit := w.over.Restrict(int(in.MaxChange / pageSize))
+	undoLimit := w.overlay.Restrict(int(in.MaxChange / pageSize))
 	return func() {
 		undoLimit()
 		undoMode()
@@ -119,15 +121,15 @@ func (w *workspace) ready(in Statement, may Privilege) (undo func(), err error) 
 }
 
 // setMode checks a statement's version of the schema, and sets how foreign keys and views treat it.
-func (w *workspace) setMode(in Statement, may Privilege) (undo func(), err error) {
+func (w *workspace) setMode(in Statement, privilege Privilege) (undo func(), err error) {
 	if err := w.checkSchema(in.Schema); err != nil || !in.Rebuild {
 		w.suspendKeys(w.keys.suspendsFor(in))
 		return func() {}, err
 	}
-	if may < PrivilegeOwn {
+	if privilege < PrivilegeOwn {
 		return nil, fail(StateDenied, "ask the owner of the database for a grant",
 			"permission denied: the statement needs the privilege %q, you have %q", PrivilegeOwn,
-			may)
+			privilege)
 	}
 
 	// Copied rows are not new, so the feed reports an unknown change.

@@ -35,11 +35,11 @@ type Session struct {
 	// Account is the ID of the account whose share of the disk the session's temporary data use.
 	Account int64
 
-	mu       sync.Mutex // against the timer that ends an idle transaction
-	tx       *transaction
-	lost     time.Duration // duration of the last transaction if it lost a conflict, otherwise 0
-	lastID   int64
-	caughtUp uint64 // the last [Statement.Arrival] for which Before has succeeded
+	mu                 sync.Mutex // against the timer that ends an idle transaction
+	tx                 *transaction
+	conflictedDuration time.Duration // duration of the last transaction if it lost a conflict, otherwise 0
+	lastID             int64
+	caughtUp           uint64 // the last [Statement.Arrival] for which Before has succeeded
 }
 
 // NewSession returns a session.
@@ -54,11 +54,11 @@ func (s *Session) Close() {
 
 // admit returns the session's privilege, after calling Before.
 func (s *Session) admit(ctx context.Context, arrival uint64) (Privilege, error) {
-	may, err := s.access(ctx)
+	privilege, err := s.access(ctx)
 	if err == nil {
 		err = s.catchUp(ctx, arrival)
 	}
-	return may, err
+	return privilege, err
 }
 
 // catchUp calls Before, unless that was done after a statement's arrival. That call has covered every
@@ -97,7 +97,7 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 		return s.runTallied(ctx, in, sink)
 	}
 
-	may, err := s.access(ctx)
+	privilege, err := s.access(ctx)
 	if err == nil && (s.Linearizable || in.readsLocally()) {
 		err = s.catchUp(ctx, in.Arrival)
 	}
@@ -105,28 +105,28 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 		return out, "", err
 	}
 
-	if s.db.tables != nil || !in.skipsReader(may) {
+	if s.db.tables != nil || !in.skipsReader(privilege) {
 		writes := false
-		if out, rest, writes, err = s.runReading(ctx, in, may, sink); err != nil || !writes {
+		if out, rest, writes, err = s.runReading(ctx, in, privilege, sink); err != nil || !writes {
 			return out, rest, err
 		}
 	}
 
 	in.SQL = in.SQL[:len(in.SQL)-len(rest)]
 	if out.Kind.Transaction != "" || out.Kind.Savepoint != "" {
-		err = s.control(in.SQL, out.Kind, may)
+		err = s.control(in.SQL, out.Kind, privilege)
 		if err == nil {
 			err = s.lockAtBegin(ctx, in)
 		}
 		return out, rest, err
 	}
 
-	out, err = s.autocommit(ctx, in, may, sink)
+	out, err = s.autocommit(ctx, in, privilege, sink)
 	return out, rest, err
 }
 
 // runReading executes a statement on a read-only connection, or reports that it writes.
-func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, sink Sink) (out Outcome, rest string, writes bool, err error) {
+func (s *Session) runReading(ctx context.Context, in Statement, privilege Privilege, sink Sink) (out Outcome, rest string, writes bool, err error) {
 	s.db.wal.awaitDrain(ctx, false)
 	r, err := s.db.reader(ctx)
 	if err != nil {
@@ -134,7 +134,7 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 	}
 	defer r.done()
 
-	if !r.knows(in.Schema) {
+	if !r.hasSchemaVersion(in.Schema) {
 		if err := r.checkSchema(in.Schema); err != nil {
 			return out, "", false, clientError(ctx, err)
 		}
@@ -158,7 +158,7 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 	if st.info.Transaction != "" || st.info.Savepoint != "" {
 		return out, rest, true, nil
 	}
-	if err := st.permitted(may); err != nil {
+	if err := st.permitted(privilege); err != nil {
 		return out, "", false, err
 	}
 	if !st.info.ReadOnly && !st.info.Explain {
@@ -168,7 +168,7 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 	if st.info.ForeignKeys == "OFF" || st.info.restricts {
 		return out, "", false, errPragmaAlone
 	}
-	if err := st.fill(in, may); err != nil {
+	if err := st.fill(in, privilege); err != nil {
 		return out, "", false, clientError(ctx, err)
 	}
 
@@ -177,8 +177,8 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 	out, err = s.db.runEndable(ctx, st, sink)
 	out.Text = text
 
-	var said *sqliteError
-	if errors.As(err, &said) && said.primary() == lib.SQLITE_READONLY {
+	var sqliteErr *sqliteError
+	if errors.As(err, &sqliteErr) && sqliteErr.primary() == lib.SQLITE_READONLY {
 		// A DROP … IF EXISTS whose object was created after it was prepared.
 		st.info.ReadOnly = false
 		out.Kind = st.info
@@ -188,8 +188,8 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 }
 
 // autocommit executes one write statement as its own transaction.
-func (s *Session) autocommit(ctx context.Context, in Statement, may Privilege, sink Sink) (Outcome, error) {
-	result, err := s.db.Do(ctx, Job{Statements: []Statement{in}, Privilege: may, LastID: s.lastID})
+func (s *Session) autocommit(ctx context.Context, in Statement, privilege Privilege, sink Sink) (Outcome, error) {
+	result, err := s.db.Do(ctx, Job{Statements: []Statement{in}, Privilege: privilege, LastID: s.lastID})
 	if err != nil {
 		return Outcome{Text: in.SQL}, err
 	}
@@ -212,15 +212,15 @@ func (s *Session) Transaction(ctx context.Context, statements []Statement) (JobR
 		return JobResult{}, fail(StateInTransaction, "", "a transaction is open")
 	}
 
-	may, err := s.admitWrite(ctx)
+	privilege, err := s.admitWrite(ctx)
 	if err != nil {
 		return JobResult{}, err
 	}
 	if s.db.tables != nil {
-		return s.runAllOnViews(ctx, statements, may)
+		return s.runAllOnViews(ctx, statements, privilege)
 	}
 
-	return s.db.Do(ctx, Job{Statements: s.submitted(ctx, statements), Privilege: may, LastID: s.lastID})
+	return s.db.Do(ctx, Job{Statements: s.submitted(ctx, statements), Privilege: privilege, LastID: s.lastID})
 }
 
 // Each executes statements in order, each as its own transaction. It is faster than calling Run for
@@ -230,7 +230,7 @@ func (s *Session) Each(ctx context.Context, statements []Statement) ([]JobResult
 	defer s.mu.Unlock()
 
 	errs := make([]error, len(statements))
-	may, err := s.admitWrite(ctx)
+	privilege, err := s.admitWrite(ctx)
 	if s.tx != nil {
 		err = fail(StateInTransaction, "", "a transaction is open")
 	}
@@ -244,7 +244,7 @@ func (s *Session) Each(ctx context.Context, statements []Statement) ([]JobResult
 	if s.db.tables != nil {
 		results := make([]JobResult, len(statements))
 		for i := range statements {
-			results[i], errs[i] = s.runAllOnViews(ctx, statements[i:i+1], may)
+			results[i], errs[i] = s.runAllOnViews(ctx, statements[i:i+1], privilege)
 		}
 		return results, errs
 	}
@@ -252,7 +252,7 @@ func (s *Session) Each(ctx context.Context, statements []Statement) ([]JobResult
 	statements = s.submitted(ctx, statements)
 	jobs := make([]Job, len(statements))
 	for i := range statements {
-		jobs[i] = Job{Statements: statements[i : i+1 : i+1], Privilege: may, LastID: s.lastID}
+		jobs[i] = Job{Statements: statements[i : i+1 : i+1], Privilege: privilege, LastID: s.lastID}
 	}
 	return s.db.Each(ctx, jobs)
 }

@@ -27,30 +27,30 @@ type sharedTx struct {
 	cause     error         // why it has ended; guarded by wr.mu
 
 	// These concern the current statement.
-	seen       ticket // the commits before its end
-	stale      bool   // it has met a commit that its workspace lacks
-	steady     bool   // it must not step aside
-	polling    string // its session while it waits for a lease, or ""
-	confined   bool   // it must run on the writer's workspace
-	committing bool   // it is COMMIT
+	priorCommits ticket // the commits before its end
+	stale        bool   // it has met a commit that its workspace lacks
+	mustKeepTurn bool   // it must not step aside
+	polling      string // its session while it waits for a lease, or ""
+	needsWriter  bool   // it must run on the writer's workspace
+	committing   bool   // it is COMMIT
 
 	// The holder of the turn owns these, except that the transaction keeps own and set while it is aside.
-	own         *workspace // nil unless it is detached
-	missedPages pages.Set  // that others have changed since the snapshot of own
-	schemaSeen  int64      // the version of the committed schema that own has
-	snapshot    bool       // it stays detached, and copies no commits
-	reads       *readLog   // nil unless it is serializable
-	aside       bool       // it is at work without the turn
-	set         *writeset.Set
-	entered     bool          // it has seen the writer's state
-	changes     int64         // rows changed
-	replay      time.Duration // how long the statements take that a restore runs again
-	pinned      bool          // one of those would give other results
-	contended   bool          // it has waited for a lock, so others probably wait for it
-	inserted    []string      // the tables that it has appended to
-	reserved    bool          // others will not take the keys of those rows
-	unsent      *surplus      // for stepFetch; guarded by wr.mu
-	onEnd       func()        // may be nil; guarded by wr.mu
+	own          *workspace // nil unless it is detached
+	missedPages  pages.Set  // that others have changed since the snapshot of own
+	schemaSeen   int64      // the version of the committed schema that own has
+	snapshot     bool       // it stays detached, and copies no commits
+	reads        *readLog   // nil unless it is serializable
+	aside        bool       // it is at work without the turn
+	set          *writeset.Set
+	entered      bool          // it has seen the writer's state
+	changes      int64         // rows changed
+	replayTime   time.Duration // how long the statements take that a restore runs again
+	pinned       bool          // one of those would give other results
+	contended    bool          // it has waited for a lock, so others probably wait for it
+	inserted     []string      // the tables that it has appended to
+	keysReserved bool          // others will not take the keys of those rows
+	unsent       *surplus      // for stepFetch; guarded by wr.mu
+	onEnd        func()        // may be nil; guarded by wr.mu
 }
 
 // Limits of shared transactions.
@@ -80,7 +80,7 @@ func (wr *writer) find(s *step) (*sharedTx, error) {
 	case t == nil && len(wr.open) >= maxShared:
 		return nil, fail("53300", "try again later", "too many transactions are open")
 	case t == nil:
-		t = &sharedTx{wr: wr, id: s.Transaction, appending: s.Appending, priority: min(s.Priority, MaxHold), reserved: true,
+		t = &sharedTx{wr: wr, id: s.Transaction, appending: s.Appending, priority: min(s.Priority, MaxHold), keysReserved: true,
 			done: make(chan struct{}), set: wr.locks.NewSet(wr.d.engine.space)}
 		wr.open[t.id] = t
 
@@ -141,9 +141,9 @@ func (t *sharedTx) forget() {
 func (t *sharedTx) close() {
 	t.forget()
 	if t.wr.turn.TryAcquire(t) {
-		t.wr.leave()
+		t.wr.releaseTurn()
 	} else {
-		go t.wr.tidy()
+		go t.wr.cleanUp()
 	}
 }
 
@@ -157,7 +157,7 @@ func (t *sharedTx) precedence() (grace, slice time.Duration) {
 		return t.wr.d.engine.Limits.IdleTime, math.MaxInt64
 	case t.pinned:
 		return MaxHold, math.MaxInt64
-	case !t.reserved:
+	case !t.keysReserved:
 		return HoldTime, HoldTime
 	case t.lease == nil || t.contended: // a round trip to another node costs more than parking
 		grace += graceTime
@@ -209,13 +209,13 @@ func (w *workspace) lastKey(table string) (key Value) {
 	return key
 }
 
-// inTurn takes the turn, and calls f with a workspace that is ready for a statement of the
+// hasSlot takes the turn, and calls f with a workspace that is ready for a statement of the
 // transaction. f may step aside.
 func (t *sharedTx) inTurn(ctx context.Context, in Statement, f func(*workspace) error) error {
 	if t.wr.turn.Acquire(ctx, t) != nil {
 		return canceled(ctx)
 	}
-	defer t.wr.leave()
+	defer t.wr.releaseTurn()
 
 	if err := t.arrive(in); err != nil {
 		return err
@@ -238,7 +238,7 @@ func (t *sharedTx) inTurn(ctx context.Context, in Statement, f func(*workspace) 
 	}
 
 	err := f(w)
-	if err != nil && t.set.Open() && (!w.inTransaction() || w.over.Err() != nil) {
+	if err != nil && t.set.Open() && (!w.inTransaction() || w.overlay.Err() != nil) {
 		t.end(err) // SQLite has rolled it back
 	}
 
@@ -246,7 +246,7 @@ func (t *sharedTx) inTurn(ctx context.Context, in Statement, f func(*workspace) 
 		return ended
 	}
 
-	t.seen = t.wr.pending()
+	t.priorCommits = t.wr.pending()
 	return err
 }
 
@@ -303,7 +303,7 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 		err = tooManyRows(most)
 	}
 	if err == nil && t.own != nil && t.mayAdvance() && replays && (w.authorizer.volatile || t.set.Overflowed()) {
-		t.confined = true
+		t.needsWriter = true
 		err = errRepeat
 	}
 	if err == nil && t.appending {
@@ -316,7 +316,7 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 	}
 	t.changes += w.changes() - before
 	if replays {
-		t.replay += time.Since(began)
+		t.replayTime += time.Since(began)
 		t.pinned = t.pinned || w.authorizer.volatile
 		r.Redefined = true
 	}
@@ -330,7 +330,7 @@ func (t *sharedTx) runAndLock(ctx context.Context, w *workspace, j *Job, sink Si
 			return out, false, err
 		}
 	}
-	describe, err := w.change(j.Statements[0], j.Privilege)
+	describe, err := w.trackChange(j.Statements[0], j.Privilege)
 	if err != nil {
 		return out, false, err
 	}
@@ -448,7 +448,7 @@ func (t *sharedTx) noteInserted(w *workspace, out Outcome, r *stepResult) error 
 	r.Inserted = &Statement{SQL: row.SQL, Args: row.Args}
 	t.inserted = append(t.inserted, row.Table)
 	drawn := out.Report != nil && len(out.Report.Drawn) > 0
-	t.reserved = t.reserved && (!row.Keyed || drawn || w.lastKey(row.Table) != nil)
+	t.keysReserved = t.keysReserved && (!row.Keyed || drawn || w.lastKey(row.Table) != nil)
 	return nil
 }
 
@@ -472,7 +472,7 @@ func (t *sharedTx) savepoint(w *workspace, kind StatementKind) (err error) {
 // commit commits the transaction once it has the locks of its deferred constraints, and returns when that
 // is replicated.
 func (t *sharedTx) commit(ctx context.Context, s *step) (r stepResult, err error) {
-	t.confined, t.committing = true, true
+	t.needsWriter, t.committing = true, true
 	for began := time.Now(); ; {
 		expired, blocked := t.await(ctx, began, s.Patience)
 		if blocked {

@@ -93,7 +93,7 @@ func TestCommitsArePipelined(t *testing.T) {
 		if len(f.log.effects) != before+2 || len(log.feed) != 2 || strings.Count(log.feed[1], "update") != 2 {
 			t.Errorf("%d entries with the rows %q", len(f.log.effects)-before, log.feed)
 		}
-		f.same()
+		f.checkFilesEqual()
 	})
 }
 
@@ -126,7 +126,7 @@ func TestFailedCommitEndsWhatFollowed(t *testing.T) {
 
 		f.expect("40001", open, "COMMIT")
 		f.expect("[[1]]", open, "SELECT n FROM t WHERE id = 1")
-		f.same()
+		f.checkFilesEqual()
 	})
 }
 
@@ -148,13 +148,13 @@ func TestForeignEffectEndsTransactions(t *testing.T) {
 	}
 }
 
-// unreliable is the host of a follower whose link to the leader can be cut.
-type unreliable struct {
+// unreliableHost is the host of a follower whose link to the leader can be cut.
+type unreliableHost struct {
 	leader
 	cut atomic.Bool
 }
 
-func (u *unreliable) RunElsewhere(ctx context.Context, jobs []Job) ([]Answer, bool, error) {
+func (u *unreliableHost) RunElsewhere(ctx context.Context, jobs []Job) ([]Answer, bool, error) {
 	if u.cut.Load() {
 		return nil, false, nil
 	}
@@ -166,7 +166,7 @@ func TestLocksOfALostNodeExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, Limits{})
 		f.must(f.session(), twoRows)
-		link := &unreliable{leader: leader{replica: f.log, at: f.Database}}
+		link := &unreliableHost{leader: leader{replica: f.log, at: f.Database}}
 		far := f.node(link)()
 		done := make(chan string, 1)
 		f.expect("[]", far, "BEGIN", "UPDATE t SET n = 1 WHERE id = 1")
@@ -230,7 +230,7 @@ func TestRestoreKeepsValues(t *testing.T) {
 	overtake()
 	f.expect(want, a, "COMMIT", all)
 	f.expect("[[4]]", b, "SELECT count(*) FROM log")
-	f.same()
+	f.checkFilesEqual()
 }
 
 // A schema change whose result would differ if it ran again cannot be parked.
@@ -250,7 +250,7 @@ func TestLostLeaderIsReportedAsConflict(t *testing.T) {
 	for _, next := range []string{"SELECT 1", "ROLLBACK TO s", "COMMIT"} {
 		f := newFixture(t, Limits{})
 		f.must(f.session(), twoRows)
-		link := &unreliable{leader: leader{replica: f.log, at: f.Database}}
+		link := &unreliableHost{leader: leader{replica: f.log, at: f.Database}}
 		far := f.node(link)()
 		far.SetAbortOnError()
 		f.expect("[]", far, "BEGIN", "UPDATE t SET n = 1", "SAVEPOINT s")

@@ -55,7 +55,7 @@ func (s *snapshot) Refresh() error {
 	s.reader = s.readers.add(s.revoke)
 
 	var err error
-	if s.read, err = s.c.keep(readPage); err != nil {
+	if s.read, err = s.c.cachedStatement(readPage); err != nil {
 		return err
 	}
 	sqliteos.IgnoreSchema(s.read.p)

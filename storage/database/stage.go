@@ -27,7 +27,7 @@ const stageStep = 4
 
 // Stage writes some parts of an effect on version base ahead, without making them visible.
 func (f *File) Stage(base uint64, parts pages.Parts) error {
-	if err := f.SpareDisk(); err != nil || base != f.version || parts.Key == f.givenUp {
+	if err := f.SpareDisk(); err != nil || base != f.version || parts.Key == f.abandonedUpload {
 		return err
 	}
 	if f.stage.key != "" && f.stage.key != parts.Key && f.stage.rivals < maxRivals {
@@ -51,7 +51,7 @@ func (f *File) SpareDisk() error {
 	if f.stage.key == "" || spill.Fits(f.path, stageMargin) {
 		return nil
 	}
-	f.givenUp = f.stage.key
+	f.abandonedUpload = f.stage.key
 	return f.Unstage()
 }
 

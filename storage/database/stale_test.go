@@ -37,11 +37,11 @@ func TestSchemaChangedElsewhere(t *testing.T) {
 	if d, err := a.Describe(context.Background(), "SELECT * FROM t"); err != nil || len(d.Columns) != 3 {
 		t.Errorf("3 columns: %v %v, want length 3", d.Columns, err)
 	}
-	f.same()
+	f.checkFilesEqual()
 }
 
-// TestThereByNow: what a statement with IF EXISTS is about may have come since it was prepared.
-func TestThereByNow(t *testing.T) {
+// TestIfExistsSeesNewObject: what a statement with IF EXISTS is about may have come since it was prepared.
+func TestIfExistsSeesNewObject(t *testing.T) {
 	f := newFixture(t, Limits{})
 	s := f.session()
 	f.must(s, "CREATE TABLE t (x)")

@@ -84,11 +84,11 @@ type Statement struct {
 func (in Statement) clone() Statement {
 	in.Args, in.Named, in.Context = slices.Clone(in.Args), maps.Clone(in.Named), in.Context.Clone()
 	for name, v := range in.Named {
-		in.Named[name] = kept(v)
+		in.Named[name] = cloneValue(v)
 	}
 
 	for i, v := range in.Args {
-		in.Args[i] = kept(v)
+		in.Args[i] = cloneValue(v)
 	}
 	return in
 }
@@ -147,7 +147,7 @@ func (s *stmt) parameters() (count int, names []string) {
 }
 
 // fill readies a client's statement for execution with the given privilege.
-func (s *stmt) fill(in Statement, may Privilege) error {
+func (s *stmt) fill(in Statement, privilege Privilege) error {
 	if s.info.setsDialect && !s.info.Explain && !in.Rebuild {
 		return errSetsDialect
 	}
@@ -155,7 +155,7 @@ func (s *stmt) fill(in Statement, may Privilege) error {
 	*s.c.account = in.Account
 	s.schema = in.Schema
 	s.edits = in.Edits
-	s.c.invocation = invocation{c: s.c, context: in.Context, may: may, viewer: in.Viewer}
+	s.c.invocation = invocation{c: s.c, context: in.Context, privilege: privilege, viewer: in.Viewer}
 	return s.bindParameters(in)
 }
 
@@ -198,7 +198,7 @@ func (s *stmt) describe() []Column {
 // clientStatement prepares the first statement of sql, and returns the remaining text. A statement
 // that is alone in its text is cached.
 func (c *conn) clientStatement(sql string) (st *stmt, rest string, kept bool, err error) {
-	same := c.kept[sql]
+	same := c.cache[sql]
 	if same != nil && !same.internal {
 		c.use(sql)
 		return same, "", true, nil
@@ -219,16 +219,16 @@ func (c *conn) clientStatement(sql string) (st *stmt, rest string, kept bool, er
 	if same != nil || strings.TrimSpace(rest) != "" || !st.info.ReadOnly && st.info.Needs >= PrivilegeOwn {
 		return st, rest, false, nil // DDL is rarely repeated, so it is not cached
 	}
-	if c.heap.held-before > maxKept || st.mail != nil {
+	if c.heap.held-before > maxCachedBytes || st.mail != nil {
 		return st, "", false, nil
 	}
 
-	if len(c.kept) >= keptStatements {
-		c.forget(c.order[0])
+	if len(c.cache) >= maxCachedStatements {
+		c.forget(c.cacheOrder[0])
 	}
 
-	c.kept[sql] = st
-	c.order = append(c.order, sql)
+	c.cache[sql] = st
+	c.cacheOrder = append(c.cacheOrder, sql)
 	return st, "", true, nil
 }
 
@@ -281,7 +281,7 @@ func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, er
 		s.c.renewVirtual()
 	}
 	row, err := s.step()
-	if s.info.ReadOnly && !s.c.knows(s.schema) { // the first step has checked the schema version
+	if s.info.ReadOnly && !s.c.hasSchemaVersion(s.schema) { // the first step has checked the schema version
 		return out, errStale
 	}
 	if err == nil && s.width() > 0 { // known only now, because the schema may have changed
@@ -361,8 +361,8 @@ func (s *stmt) rows(row bool, sink Sink, most int64, out *Outcome) error {
 	return nil
 }
 
-// unresolved reports whether a deferred foreign key is violated.
-func (c *conn) unresolved() bool {
+// hasDeferredViolations reports whether a deferred foreign key is violated.
+func (c *conn) hasDeferredViolations() bool {
 	out := c.tls.Alloc(8)
 	defer c.tls.Free(8)
 	lib.Xsqlite3_db_status(c.tls, c.db, lib.SQLITE_DBSTATUS_DEFERRED_FKS, out, out+4, 0)

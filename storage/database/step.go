@@ -92,7 +92,7 @@ func (wr *writer) step(ctx context.Context, j *Job, sink Sink) (r stepResult, er
 	if err != nil {
 		return r, err
 	}
-	if j.missed(wr.d.engine.leaderTerm()) {
+	if j.isForOtherTerm(wr.d.engine.leaderTerm()) {
 		t.close()
 		return r, errWriterLost
 	}
@@ -138,7 +138,7 @@ func (t *sharedTx) rollBack(ctx context.Context) error {
 
 	t.wr.sweep()
 	seen := t.wr.pending()
-	t.wr.leave()
+	t.wr.releaseTurn()
 	_, err := seen.Wait()
 	return err
 }
@@ -160,7 +160,7 @@ func (t *sharedTx) run(ctx context.Context, j *Job, sink Sink, r *stepResult) er
 			return nil
 		}
 
-		rows := Rows{most: t.wr.d.engine.Limits.ReturnBytes, surplus: t.wr.d.newSurplus(j)}
+		rows := Rows{maxBytes: t.wr.d.engine.Limits.ReturnBytes, surplus: t.wr.d.newSurplus(j)}
 		err := t.attempt(ctx, j, expired, func(w *workspace) error {
 			err := t.execute(ctx, w, j, &rows, sink, r)
 			r.NoSavepoint = !t.set.HasSavepoint()
@@ -184,15 +184,15 @@ func (t *sharedTx) run(ctx context.Context, j *Job, sink Sink, r *stepResult) er
 
 		t.set.Dequeue()
 		t.stale = false
-		t.confined = false
-		t.steady = false
+		t.needsWriter = false
+		t.mustKeepTurn = false
 
 		if err == nil {
 			defer rows.surplus.close()
 			return rows.send(sink)
 		}
 
-		_, _ = t.seen.Wait() // the client may act on the error, for example by reading the new schema
+		_, _ = t.priorCommits.Wait() // the client may act on the error, for example by reading the new schema
 		return clientError(ctx, err)
 	}
 }
@@ -321,8 +321,8 @@ func (t *sharedTx) read(ctx context.Context, w *workspace, j *Job, rows *Rows, s
 			return t.readStep(ctx, w, j, rows)
 		}
 
-		rows.most = quickReadBytes
-		if out, err := t.readStep(ctx, w, j, rows); err == nil || rows.size <= rows.most {
+		rows.maxBytes = quickReadBytes
+		if out, err := t.readStep(ctx, w, j, rows); err == nil || rows.size <= rows.maxBytes {
 			return out, err
 		}
 
@@ -346,7 +346,7 @@ func (t *sharedTx) read(ctx context.Context, w *workspace, j *Job, rows *Rows, s
 
 // withDefaultTime returns a context with the default time limit of a write.
 func (t *sharedTx) withDefaultTime(ctx context.Context, w *workspace) context.Context {
-	initial := w.over.Pages()
+	initial := w.overlay.Pages()
 	return withExtendedTimeout(ctx, w.d.engine.Limits.ReadTime, func() time.Duration {
 		extra := w.extraTime(initial)
 		if !t.appending && (t.aside || t.wr.turn.Waiting() == 0 || t.yields(w)) {
@@ -371,7 +371,7 @@ func (d *Database) serveStep(ctx context.Context, j Job) Answer {
 		return Answer{Err: fail(StateInternal, "", "a step must have one statement")}
 	}
 	j.Step.remote = true
-	rows := Rows{most: remoteReadBytes, surplus: d.newSurplus(&j)}
+	rows := Rows{maxBytes: remoteReadBytes, surplus: d.newSurplus(&j)}
 	r, err := d.writer.step(ctx, &j, &rows)
 	if err != nil {
 		rows.surplus.close()

@@ -12,7 +12,7 @@ import (
 type stepClient struct {
 	d         *Database
 	id        uint64
-	may       Privilege
+	privilege Privilege
 	appending bool
 	lastID    int64
 	limit     time.Duration // of a statement; 0 for the default
@@ -27,8 +27,8 @@ type stepClient struct {
 	inspections inspections
 }
 
-func (d *Database) newStepClient(may Privilege, lastID int64, until time.Time) *stepClient {
-	return &stepClient{d: d, id: rand.Uint64(), may: may, lastID: lastID, until: until, limit: d.engine.given.ReadTime}
+func (d *Database) newStepClient(privilege Privilege, lastID int64, until time.Time) *stepClient {
+	return &stepClient{d: d, id: rand.Uint64(), privilege: privilege, lastID: lastID, until: until, limit: d.engine.configured.ReadTime}
 }
 
 // run executes a statement, and waits for the locks that it needs.
@@ -84,7 +84,7 @@ func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) 
 	s.Appending = c.appending
 	s.CommitWaits = !c.appending
 	s.Priority = c.priority
-	j := Job{Statements: []Statement{in}, Privilege: c.may, LastID: c.lastID, Step: &s}
+	j := Job{Statements: []Statement{in}, Privilege: c.privilege, LastID: c.lastID, Step: &s}
 	asked := false
 
 	if s.First && c.d.mayForward() { // it may take longer than the lease
@@ -221,24 +221,24 @@ func (c *stepClient) close() {
 	}
 }
 
-// doWaiting executes a job that is slow or needs the locks of others. It becomes a transaction
+// runAsTransaction executes a job that is slow or needs the locks of others. It becomes a transaction
 // itself, so that other jobs need not wait with it. priority is its [step.Priority].
-func (d *Database) doWaiting(ctx context.Context, j Job, priority time.Duration) (result JobResult, err error) {
+func (d *Database) runAsTransaction(ctx context.Context, j Job, priority time.Duration) (result JobResult, err error) {
 	if j.Answers != nil {
 		return result, errSerialization
-	} else if (&job{Job: j}).alone() {
+	} else if (&job{Job: j}).isVacuum() {
 		return result, errLockTimeout
 	}
 
 	c := d.newStepClient(j.Privilege, j.LastID, time.Now().Add(d.engine.Limits.TransactionTime))
 	defer c.close()
 
-	c.limit = cmp.Or(d.engine.given.WriteTime, c.limit)
+	c.limit = cmp.Or(d.engine.configured.WriteTime, c.limit)
 	c.priority = priority
 	for _, in := range j.Statements {
 		c.patience = in.Patience
 		in.Snapshot = in.Serializable // others may now commit between the statement and its COMMIT
-		rows := Rows{most: d.engine.Limits.ReturnBytes}
+		rows := Rows{maxBytes: d.engine.Limits.ReturnBytes}
 
 		r, err := c.run(ctx, stepRun, in, &rows)
 		if err != nil {

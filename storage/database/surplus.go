@@ -12,10 +12,10 @@ import (
 // surplus holds the rows of a result that exceed the limit of a [Rows]. The results of a serializable
 // transaction may be as large as those of a query on its own node.
 type surplus struct {
-	file  *spill.File
-	most  int64 // bytes
-	count int   // of the rows that have not been sent
-	in    *cbor.Decoder
+	file     *spill.File
+	maxBytes int64 // bytes
+	count    int   // of the rows that have not been sent
+	in       *cbor.Decoder
 }
 
 // surplusDecoding preserves the types of values, and text that is not UTF-8. Its options are valid.
@@ -26,7 +26,7 @@ func (d *Database) newSurplus(j *Job) *surplus {
 	if !j.Statements[0].Serializable {
 		return nil
 	}
-	return &surplus{file: d.engine.space.NewFileFor(&j.Statements[0].Account), most: d.engine.Limits.ResultBytes}
+	return &surplus{file: d.engine.space.NewFileFor(&j.Statements[0].Account), maxBytes: d.engine.Limits.ResultBytes}
 }
 
 func (s *surplus) hasRows() bool { return s != nil && s.count > 0 }
@@ -38,8 +38,8 @@ func (s *surplus) close() {
 }
 
 func (s *surplus) add(row []Value) error {
-	if s.file.Size() > s.most {
-		return fail(StateTooLong, "return fewer rows or columns", "the returned rows exceed %d bytes", s.most)
+	if s.file.Size() > s.maxBytes {
+		return fail(StateTooLong, "return fewer rows or columns", "the returned rows exceed %d bytes", s.maxBytes)
 	}
 	if err := cbor.NewEncoder(s.file).Encode(row); err != nil {
 		return noSpace(err)

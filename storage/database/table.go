@@ -166,8 +166,8 @@ type tableSet struct {
 	trust  int32 // SQLITE_VTAB_INNOCUOUS if views and triggers may use them
 }
 
-// connected is a table within one connection.
-type connected struct {
+// connectedTable is a table within one connection.
+type connectedTable struct {
 	set   *tableSet
 	table *Table
 }
@@ -203,7 +203,7 @@ func queryOf(text string) (q TableQuery) {
 
 // scan is a cursor over a table.
 type scan struct {
-	at   *connected
+	at   *connectedTable
 	rows TableRows
 	end  bool
 	row  int64
@@ -212,9 +212,9 @@ type scan struct {
 }
 
 var (
-	tableSets  cptr.Handles[*tableSet]
-	connecteds cptr.Handles[*connected]
-	scans      cptr.Handles[*scan]
+	tableSets       cptr.Handles[*tableSet]
+	connectedTables cptr.Handles[*connectedTable]
+	scans           cptr.Handles[*scan]
 )
 
 // failed records the error of a callback, to be returned for the statement.

@@ -99,7 +99,7 @@ func (t *sharedTx) takeOver(ctx context.Context) error {
 	if err := w.commit(ctx); err != nil {
 		return err
 	}
-	if err := w.over.Move(wr.pipe, &t.missedPages); err != nil {
+	if err := w.overlay.Move(wr.pipe, &t.missedPages); err != nil {
 		w.tainted = true // it has seen a commit that did not happen
 		return clientError(ctx, w.explain(err))
 	}

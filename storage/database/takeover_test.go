@@ -45,7 +45,7 @@ func TestLargeCommitRepeatsNoWork(t *testing.T) {
 		if writes.Load() != 0 {
 			t.Errorf("the commit of %s has written %d rows, want 0", large, writes.Load())
 		}
-		f.same()
+		f.checkFilesEqual()
 	}
 }
 
@@ -62,7 +62,7 @@ func TestCommitBuildsNoIndexAgain(t *testing.T) {
 	if writes.Load() != 2 {
 		t.Errorf("%d writes for 2 rows, want 2", writes.Load())
 	}
-	f.same()
+	f.checkFilesEqual()
 }
 
 // A transaction that must write its rows again for COMMIT does that once, and lets others write meanwhile.
@@ -95,7 +95,7 @@ func TestRewriteForCommitStopsNobody(t *testing.T) {
 		if got := <-result; got != "[[103 100]]" || ownWrites.Load() != 200 {
 			t.Errorf("%s after %d writes", got, ownWrites.Load())
 		}
-		f.same()
+		f.checkFilesEqual()
 	}
 }
 
@@ -133,7 +133,7 @@ func TestTakeoverLosesNothing(t *testing.T) {
 
 			f.expect(c.want, a, "COMMIT", c.check)
 			f.expect("[[1]]", b, "INSERT INTO log VALUES (zeroblob(90000))", "SELECT n FROM t WHERE id = 1")
-			f.same()
+			f.checkFilesEqual()
 		})
 	}
 }
@@ -152,7 +152,7 @@ func TestTakeoversFollowEachOther(t *testing.T) {
 	f.expect("[]", c, "UPDATE t SET n = 'x' WHERE id = 3")
 	f.expect("[]", a, "COMMIT") // it shortens the file
 	f.expect("[[14001]]", b, "COMMIT", "SELECT sum(length(n)) FROM t")
-	f.same()
+	f.checkFilesEqual()
 }
 
 // Listeners rely on this order to read each notification.
@@ -168,7 +168,7 @@ func TestHiddenRowidsFollowTheOrderOfTakeovers(t *testing.T) {
 	f.expect("[]", b, "BEGIN", "INSERT INTO log VALUES (3)")
 	f.expect("[]", a, "COMMIT") // it leaves a gap, which has the rowid of b
 	f.expect("[[1] [2] [3]]", b, "COMMIT", "SELECT n FROM log ORDER BY rowid")
-	f.same()
+	f.checkFilesEqual()
 }
 
 // This kind of table writes nothing until COMMIT.
@@ -180,7 +180,7 @@ func TestTakeoverKeepsVirtualTables(t *testing.T) {
 	f.expect("[]", a, "BEGIN", "UPDATE t SET n = 1")
 	f.expect("[]", b, "INSERT INTO words (rowid, body) VALUES (7, 'kept')")
 	f.expect("[[7]]", a, "COMMIT", "SELECT rowid FROM words('kept')")
-	f.same()
+	f.checkFilesEqual()
 }
 
 func TestFailedTakeoverChangesNothing(t *testing.T) {
@@ -199,7 +199,7 @@ func TestFailedTakeoverChangesNothing(t *testing.T) {
 		f.expect("[]", b, "UPDATE t SET n = 5")
 		f.expect(want, a, "COMMIT")
 		f.expect("[[12 0]]", b, "UPDATE t SET n = n + 1", "SELECT sum(n), (SELECT count(*) FROM child) FROM t")
-		f.same()
+		f.checkFilesEqual()
 	}
 }
 

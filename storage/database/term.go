@@ -40,8 +40,8 @@ func (e *Engine) leaderTerm() uint64 {
 	return 0
 }
 
-// missed reports whether the job was sent to the leader of another term.
-func (j *Job) missed(term uint64) bool { return j.Term != 0 && j.Term != term }
+// isForOtherTerm reports whether the job was sent to the leader of another term.
+func (j *Job) isForOtherTerm(term uint64) bool { return j.Term != 0 && j.Term != term }
 
 // commits is the set of commits that are under way. It is safe for concurrent use.
 type commits struct {

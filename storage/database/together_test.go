@@ -16,7 +16,7 @@ func TestFailureAmongJobsWithoutSavepoints(t *testing.T) {
 		s := f.session()
 		f.must(s, "CREATE TABLE t (a UNIQUE)")
 
-		const bad = calmJobs + 2*eachJobs + 100
+		const bad = savepointFreeStreak + 2*maxClientJobs + 100
 		statements := make([]Statement, bad+100)
 		for i := range statements {
 			statements[i] = Statement{SQL: "INSERT INTO t VALUES (?)", Args: []Value{int64(i)}}
@@ -34,7 +34,7 @@ func TestFailureAmongJobsWithoutSavepoints(t *testing.T) {
 		if want := fmt.Sprintf("[[%d 0]]", len(statements)-1); got != want {
 			t.Errorf("OR %s leaves %s, want %s", conflict, got, want)
 		}
-		f.same()
+		f.checkFilesEqual()
 	}
 }
 
@@ -77,7 +77,7 @@ func TestReadersStayOpen(t *testing.T) {
 		}
 	}
 
-	if len(opened) != maxRunning || len(d.turns) != 0 {
-		t.Errorf("%d connections were opened, %d turns are held", len(opened), len(d.turns))
+	if len(opened) != maxRunning || len(d.readerSlots) != 0 {
+		t.Errorf("%d connections were opened, %d turns are held", len(opened), len(d.readerSlots))
 	}
 }

@@ -13,7 +13,7 @@ type transaction struct {
 	shared                 *stepClient // its part on the writer, or nil
 	w                      *workspace  // of a private one; nil until it is needed
 	begun                  time.Time   // time of the first statement
-	may                    Privilege
+	privilege              Privilege
 	until                  time.Time
 	wrote                  time.Time // the end of its last write, or else BEGIN
 	changes                int64
@@ -110,10 +110,10 @@ func errAborted() *Error {
 }
 
 // control executes a transaction control statement while no transaction is open.
-func (s *Session) control(sql string, kind StatementKind, may Privilege) error {
+func (s *Session) control(sql string, kind StatementKind, privilege Privilege) error {
 	switch {
 	case kind.Transaction == "BEGIN":
-		s.tx = &transaction{may: may, wrote: time.Now(), until: time.Now().Add(s.db.engine.Limits.TransactionTime)}
+		s.tx = &transaction{privilege: privilege, wrote: time.Now(), until: time.Now().Add(s.db.engine.Limits.TransactionTime)}
 		s.startIdleTimer()
 		return nil
 	case kind.Savepoint != "":
@@ -127,7 +127,7 @@ func (s *Session) control(sql string, kind StatementKind, may Privilege) error {
 func (s *Session) startIdleTimer() {
 	t := s.tx
 	left := min(s.db.engine.Limits.IdleTime, time.Until(t.until))
-	if s.db.engine.given.TransactionTime == 0 {
+	if s.db.engine.configured.TransactionTime == 0 {
 		left = min(left, DefaultTransactionTime-time.Since(t.wrote))
 	}
 
@@ -185,7 +185,7 @@ func (s *Session) runInside(ctx context.Context, in Statement, sink Sink) (out O
 func (s *Session) afterError(err error) {
 	t := s.tx
 	t.rerun.giveUp()
-	if t.w != nil && (!t.w.inTransaction() || t.w.over.Err() != nil) { // SQLite has rolled it back
+	if t.w != nil && (!t.w.inTransaction() || t.w.overlay.Err() != nil) { // SQLite has rolled it back
 		s.abort(err)
 		return
 	}
@@ -258,9 +258,9 @@ func (s *Session) finish(ctx context.Context, how string) error {
 		err = s.commitByRerun(context.WithoutCancel(ctx), t)
 	}
 
-	s.lost = 0
+	s.conflictedDuration = 0
 	if StateOf(err) == StateConflict && (!t.readCommitted || t.serializable) {
-		s.lost = took
+		s.conflictedDuration = took
 	}
 	return err
 }

@@ -127,7 +127,7 @@ func (t *sharedTx) validate() error {
 
 	var err error = errReadChanged
 	if !overlap(t.reads.byTable, changed) {
-		err = t.wr.try(t.reads.toTry(changed))
+		err = t.wr.runTrial(t.reads.toTry(changed))
 	}
 	if err == nil {
 		t.set.Watch()
@@ -137,8 +137,8 @@ func (t *sharedTx) validate() error {
 	return err
 }
 
-// try runs a trial, and leaves the writer vacant again.
-func (wr *writer) try(statements []*observation) error {
+// runTrial runs a trial, and leaves the writer vacant again.
+func (wr *writer) runTrial(statements []*observation) error {
 	if statements == nil {
 		return nil
 	}

@@ -46,11 +46,11 @@ type Outcome struct {
 
 // Rows is a sink that buffers the rows.
 type Rows struct {
-	Names   []Column  `cbor:"1,keyasint,omitempty"`
-	Data    [][]Value `cbor:"2,keyasint,omitempty"`
-	size    int64
-	most    int64    // limit in bytes, or 0
-	surplus *surplus // takes the rows beyond the limit; may be nil
+	Names    []Column  `cbor:"1,keyasint,omitempty"`
+	Data     [][]Value `cbor:"2,keyasint,omitempty"`
+	size     int64
+	maxBytes int64    // limit in bytes, or 0
+	surplus  *surplus // takes the rows beyond the limit; may be nil
 }
 
 // Columns implements [Sink].
@@ -79,8 +79,8 @@ func (r *Rows) Row(row []Value) error {
 
 func (r *Rows) grow(n int64) error {
 	r.size += n
-	if r.most > 0 && r.size > r.most {
-		return fail(StateTooLong, "return fewer rows or columns", "the returned rows exceed %d bytes", r.most)
+	if r.maxBytes > 0 && r.size > r.maxBytes {
+		return fail(StateTooLong, "return fewer rows or columns", "the returned rows exceed %d bytes", r.maxBytes)
 	}
 	return nil
 }

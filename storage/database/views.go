@@ -7,7 +7,7 @@ import (
 // runOnViews executes a statement of a transaction on virtual tables. They have no snapshots: each
 // statement sees the current data.
 func (s *Session) runOnViews(ctx context.Context, in Statement, sink Sink) (out Outcome, rest string, err error) {
-	out, rest, control, err := s.runReading(ctx, in, s.tx.may, sink)
+	out, rest, control, err := s.runReading(ctx, in, s.tx.privilege, sink)
 	if err != nil || !control {
 		return out, rest, err
 	}
@@ -25,14 +25,14 @@ func (s *Session) runOnViews(ctx context.Context, in Statement, sink Sink) (out 
 }
 
 // runAllOnViews executes read statements on virtual tables, and buffers their rows.
-func (s *Session) runAllOnViews(ctx context.Context, statements []Statement, may Privilege) (JobResult, error) {
+func (s *Session) runAllOnViews(ctx context.Context, statements []Statement, privilege Privilege) (JobResult, error) {
 	var result JobResult
 	left := s.db.engine.Limits.ReturnBytes
 	for _, in := range statements {
 		in.Account = s.Account
-		rows := Rows{most: max(left, 1)}
+		rows := Rows{maxBytes: max(left, 1)}
 
-		out, rest, control, err := s.runReading(ctx, in, may, &rows)
+		out, rest, control, err := s.runReading(ctx, in, privilege, &rows)
 		switch {
 		case err != nil:
 			return JobResult{}, err

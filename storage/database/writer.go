@@ -16,11 +16,11 @@ import (
 // writer is the workspace on which a node executes autocommit statements and [sharedTx]s, one at a
 // time. It is always on the newest state, including commits that are still being replicated.
 type writer struct {
-	d        *Database
-	turn     turnLock
-	locks    writeset.Locks
-	counters counters
-	advised  atomic.Bool // a statement has taken an advisory lock
+	d                 *Database
+	turn              turnLock
+	locks             writeset.Locks
+	counters          counters
+	usesAdvisoryLocks atomic.Bool // a statement has taken an advisory lock
 
 	// The holder of the turn owns these.
 	w          *workspace                 // may be nil
@@ -101,8 +101,8 @@ func (w *workspace) notRestored(err error) *Error {
 		Message: "could not serialize access: " + err.Error()}
 }
 
-// leave releases the turn.
-func (wr *writer) leave() {
+// releaseTurn releases the turn.
+func (wr *writer) releaseTurn() {
 	wr.sweep()
 	if t := wr.resident; t != nil && t.set.Open() {
 		grace, slice := t.precedence()
@@ -110,7 +110,7 @@ func (wr *writer) leave() {
 		return
 	}
 	wr.resident = nil
-	wr.rest()
+	wr.releaseIdle()
 
 	if t := wr.favored; t != nil && (t.failure() != nil || t.set.Waiting() || time.Now().After(wr.favoredUntil)) {
 		wr.favored = nil
@@ -122,9 +122,9 @@ func (wr *writer) leave() {
 	wr.turn.Release(nil, 0, 0)
 }
 
-// rest releases what an idle workspace need not hold.
-func (wr *writer) rest() {
-	if wr.w != nil && (wr.w.over.Err() != nil || !wr.w.idle()) {
+// releaseIdle releases what an idle workspace need not hold.
+func (wr *writer) releaseIdle() {
+	if wr.w != nil && (wr.w.overlay.Err() != nil || !wr.w.resetForReuse()) {
 		wr.w.close()
 		wr.w = nil
 	}
@@ -174,7 +174,7 @@ func (wr *writer) evict() {
 	if t == nil {
 		return
 	}
-	if t.failure() == nil && t.set.Open() && t.mayDetach() && (t.parkCost() > parkTime || wr.w.over.Written()) {
+	if t.failure() == nil && t.set.Open() && t.mayDetach() && (t.parkCost() > parkTime || wr.w.overlay.Written()) {
 		t.detach()
 		return
 	}
@@ -199,7 +199,7 @@ func (wr *writer) rollBack() {
 	if wr.w.inTransaction() && wr.w.execInternal("ROLLBACK") != nil {
 		wr.w.tainted = true
 	}
-	wr.rest()
+	wr.releaseIdle()
 }
 
 // rebase places the workspace on the newest state. It must have no open transaction.
@@ -215,7 +215,7 @@ func (wr *writer) rebase() (err error) {
 		term := wr.d.engine.leaderTerm()
 		wr.term = term
 		wr.generation = wr.w.generation
-		wr.pipe = &pages.Pipeline[RowChange]{Bulky: wr.tidy, Coming: wr.turn.Waiting,
+		wr.pipe = &pages.Pipeline[RowChange]{Bulky: wr.cleanUp, Coming: wr.turn.Waiting,
 			Refused: func(err error) bool { return StateOf(err) == StateFull },
 			Propose: func(ctx context.Context, base uint64, o *pages.Overlay, rows []RowChange) (uint64, error) {
 				return wr.d.replicate(precondition.InTerm(ctx, term), base, o, rows, nil)
@@ -309,11 +309,11 @@ func (wr *writer) reset() {
 	wr.lost = false
 }
 
-// tidy takes the turn to release what is no longer needed, including a workspace on a file that was
+// cleanUp takes the turn to release what is no longer needed, including a workspace on a file that was
 // replaced.
-func (wr *writer) tidy() {
+func (wr *writer) cleanUp() {
 	_ = wr.turn.Acquire(context.Background(), nil) // fails only when the context ends
-	defer wr.leave()
+	defer wr.releaseTurn()
 	if wr.broken() {
 		wr.reset()
 	}
@@ -323,7 +323,7 @@ func (wr *writer) tidy() {
 func (wr *writer) seal(ctx context.Context) (ticket, error) {
 	w := wr.w
 	rows, err := w.captured()
-	if !w.over.Written() && rows == nil {
+	if !w.overlay.Written() && rows == nil {
 		rows = []RowChange{}
 	}
 	if err == nil {
@@ -332,7 +332,7 @@ func (wr *writer) seal(ctx context.Context) (ticket, error) {
 
 	var t ticket
 	if err == nil {
-		t, err = wr.pass(ctx, rows)
+		t, err = wr.addToPipeline(ctx, rows)
 	}
 	if err != nil {
 		w.tainted = true // it has seen a commit that did not happen
@@ -342,16 +342,16 @@ func (wr *writer) seal(ctx context.Context) (ticket, error) {
 	return t, nil
 }
 
-// pass moves the workspace's committed pages to the pipeline. rows are the changed rows, or nil.
-func (wr *writer) pass(ctx context.Context, rows []RowChange) (ticket, error) {
-	if err := wr.d.admitEffect(wr.w.over); err != nil {
+// addToPipeline moves the workspace's committed pages to the pipeline. rows are the changed rows, or nil.
+func (wr *writer) addToPipeline(ctx context.Context, rows []RowChange) (ticket, error) {
+	if err := wr.d.admitEffect(wr.w.overlay); err != nil {
 		return ticket{}, err
 	}
 
 	for _, t := range wr.detached {
-		t.missedPages.AddChanges(wr.w.over)
+		t.missedPages.AddChanges(wr.w.overlay)
 	}
-	return wr.pipe.Add(ctx, wr.w.over, rows)
+	return wr.pipe.Add(ctx, wr.w.overlay, rows)
 }
 
 // pause parks the resident transaction, and waits until the file has all commits. The caller holds
@@ -359,7 +359,7 @@ func (wr *writer) pass(ctx context.Context, rows []RowChange) (ticket, error) {
 func (wr *writer) pause() {
 	wr.sweep()
 	wr.evict()
-	wr.rest()
+	wr.releaseIdle()
 	if wr.pipe != nil {
 		_, _ = wr.pipe.Last().Wait() // each committer gets its own result
 	}
