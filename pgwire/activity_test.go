@@ -14,7 +14,7 @@ import (
 
 const endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n"
 
-// TestActivity: who may use a database sees what their own sessions do, and ends it; nobody else's.
+// TestActivity checks that users can see, cancel and terminate only their own sessions.
 func TestActivity(t *testing.T) {
 	f := newFixture(t)
 	ctx := context.Background()
@@ -65,13 +65,13 @@ func TestActivity(t *testing.T) {
 
 	for _, function := range []string{"pg_cancel_backend", "pg_terminate_backend"} {
 		if _, err := bob.Exec(ctx, "SELECT "+function+"($1)", pid); state(err) != "42501" {
-			t.Errorf("bob calls %s: %v", function, err)
+			t.Errorf("bob calls %s: %v, want 42501", function, err)
 		}
 	}
 
 	var done bool
 	if err := desk.QueryRow(ctx, "SELECT pg_cancel_backend($1)", pid).Scan(&done); err != nil || !done {
-		t.Errorf("cancel: %v %v", done, err)
+		t.Errorf("cancel: %v %v, want true", done, err)
 	}
 	if err := <-ran; state(err) != "57014" {
 		t.Errorf("a statement that was cancelled: %v", err)
@@ -81,12 +81,12 @@ func TestActivity(t *testing.T) {
 	}
 
 	if does, query, _ := see(desk); does != "idle" || query != "SELECT 1" {
-		t.Errorf("%s %s", does, query)
+		t.Errorf("%s %s, want idle after SELECT 1", does, query)
 	}
 
 	go run()
 	if err := desk.QueryRow(ctx, "SELECT pg_terminate_backend($1)", pid).Scan(&done); err != nil || !done {
-		t.Errorf("terminate: %v %v", done, err)
+		t.Errorf("terminate: %v %v, want true", done, err)
 	}
 
 	<-ran

@@ -70,6 +70,7 @@ func (e *executor) lockFunctions() map[string]builtin.Function {
 // maxWait limits the wait for a lock, because not every deadlock is detected.
 const maxWait = 10 * time.Minute
 
+// lock waits for an advisory lock, polling with a growing pause.
 func (e *executor) lock(key string, transaction bool) (err error) {
 	timeLimit := maxWait
 	if limit := e.session.lockTimeout(false); limit > 0 {
@@ -106,6 +107,7 @@ func (e *executor) lock(key string, transaction bool) (err error) {
 	}
 }
 
+// tryLock takes an advisory lock for the transaction or the session, and reports whether it was available.
 func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 	if e.locks[key] == nil {
 		store, ok := e.session.server.cfg.Databases.(leaseStore)

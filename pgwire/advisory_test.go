@@ -31,7 +31,8 @@ func (l *fakeLeaseStore) UnlockCertificates(context.Context, storage.Certificate
 	return nil
 }
 
-// TestLease: a session renews its lock until it lets go, and ends before another could get it.
+// TestLease checks that a session renews its lease until it releases the lock, and is terminated before the
+// lease can expire.
 func TestLease(t *testing.T) {
 	lost := newFixture(t).store.ExtendCertificateLock(t.Context(),
 		storage.CertificateLock{Name: "absent", Token: 1}, leaseLife)
@@ -57,12 +58,12 @@ func TestLease(t *testing.T) {
 
 			_, why := s.markBusy()
 			if (why != "") != test.ends || (statement.Err() != nil) != test.ends {
-				t.Errorf("%v: %q, %v", test, why, statement.Err())
+				t.Errorf("%v: %q, %v, want a reason and a cancellation exactly if the session ends", test, why, statement.Err())
 			}
 
 			got := store.renewals.Load()
 			if got != int64(test.after/leaseRenew) || !store.released {
-				t.Errorf("%v: %d renewals, released: %t", test, got, store.released)
+				t.Errorf("%v: %d renewals, released: %t, want one renewal per interval, and a release", test, got, store.released)
 			}
 		})
 	}

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestCatalogQueries asks the catalogue with what the queries of administration programs, reporting
-// tools and object-relational mappers are made of.
+// TestCatalogQueries runs the kinds of catalogue query that administration tools, reporting tools and ORMs
+// send.
 func TestCatalogQueries(t *testing.T) {
 	f := newFixture(t)
 	ctx := context.Background()
@@ -99,7 +99,7 @@ func TestQueriesOfDashboards(t *testing.T) {
 	} {
 		r := conn.PgConn().ExecParams(ctx, query, nil, nil, nil, nil).Read()
 		if r.Err != nil || len(r.Rows) != 1 || string(r.Rows[0][0]) != want {
-			t.Errorf("%s: %s, %v", query, r.Rows, r.Err)
+			t.Errorf("%s: %s, %v, want %v", query, r.Rows, r.Err, want)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// TestTypes: what a column is declared as is what a program gets and may give, in the binary format.
+// TestTypes checks that parameters and results have their columns' declared types in the binary format.
 func TestTypes(t *testing.T) {
 	f := newFixture(t)
 	ctx := context.Background()
@@ -37,7 +37,7 @@ func TestTypes(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !gotAt.Equal(at) || !gotZ.Equal(at) || gotD.Format(time.DateOnly) != "2026-12-18" || gotN != 12.5 || gotU != u {
-		t.Errorf("%v %v %v %v %v", gotAt, gotZ, gotD, gotN, gotU)
+		t.Errorf("%v %v %v %v %v, want the inserted values", gotAt, gotZ, gotD, gotN, gotU)
 	}
 
 	if want := "2026-12-18 01:02:03.4567892026-12-18 01:02:03.4567892026-12-1812.501020300-0000-0000-0000-0000000000ff"; raw != want {
@@ -54,7 +54,7 @@ func TestTypes(t *testing.T) {
 	for _, format := range []int16{pgx.TextFormatCode, pgx.BinaryFormatCode} {
 		var a, b json.RawMessage
 		if err := c.QueryRow(ctx, "SELECT a, b FROM j", pgx.QueryResultFormats{format}).Scan(&a, &b); err != nil || string(a) != string(document) || string(b) != string(document) {
-			t.Errorf("format %d: %s %s %v", format, a, b, err)
+			t.Errorf("format %d: %s %s %v, want the document twice", format, a, b, err)
 		}
 	}
 
@@ -62,12 +62,12 @@ func TestTypes(t *testing.T) {
 	f.must(c.Exec(ctx, "INSERT INTO t (id, at) VALUES (3, '2026-12-18T01:02'), (4, 1766019723), (5, 2461392.5), (6, 'soon')"))
 	for id, want := range map[int]string{3: "2026-12-18 01:02:00", 4: "2025-12-18 01:02:03", 5: "2026-12-18 00:00:00"} {
 		if err := c.QueryRow(ctx, "SELECT at FROM t WHERE id = $1", id).Scan(&gotAt); err != nil || gotAt.Format(time.DateTime) != want {
-			t.Errorf("%d: %v %v", id, gotAt, err)
+			t.Errorf("%d: %v %v, want %v", id, gotAt, err, want)
 		}
 	}
 
 	if err := c.QueryRow(ctx, "SELECT at FROM t WHERE id = 6").Scan(&gotAt); err == nil || !strings.Contains(err.Error(), "42804") {
-		t.Errorf("soon: %v", err)
+		t.Errorf("soon: %v, want 42804", err)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestErrorFields(t *testing.T) {
 		_, err := c.PgConn().Exec(ctx, sql).ReadAll()
 		var e *pgconn.PgError
 		if !errors.As(err, &e) {
-			t.Errorf("%s: %v", sql, err)
+			t.Errorf("%s: %v, want a PgError", sql, err)
 			continue
 		}
 
@@ -125,8 +125,7 @@ func TestErrorFields(t *testing.T) {
 	}
 }
 
-// TestNoRows: a result without rows has its columns.
-// TestNamesOfColumns: a column without a name has that which programs expect.
+// TestNamesOfColumns checks that an unnamed column gets the name that PostgreSQL gives it.
 func TestNamesOfColumns(t *testing.T) {
 	f := newFixture(t)
 	c := f.open("")
@@ -155,6 +154,7 @@ func TestNamesOfColumns(t *testing.T) {
 	}
 }
 
+// TestNoRows checks that an empty result still describes its columns.
 func TestNoRows(t *testing.T) {
 	f := newFixture(t)
 	results := f.open("").PgConn().Exec(context.Background(), "CREATE TABLE t (a INTEGER, b DATE); SELECT * FROM t; DELETE FROM t; DELETE FROM t RETURNING b")
@@ -173,7 +173,7 @@ func TestNoRows(t *testing.T) {
 	}
 }
 
-// TestCommands: what PostgreSQL has as commands and SQLite has not.
+// TestCommands runs PostgreSQL's utility commands that SQLite lacks.
 func TestCommands(t *testing.T) {
 	f := newFixture(t)
 	c := f.open("")
@@ -254,7 +254,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestCopyCSV: what was copied out comes back as it was, whatever marks are used.
+// TestCopyCSV checks that CSV survives COPY TO and COPY FROM with any quoting options.
 func TestCopyCSV(t *testing.T) {
 	f := newFixture(t)
 	ctx := context.Background()
@@ -281,7 +281,7 @@ func TestCopyCSV(t *testing.T) {
 	}
 }
 
-// TestUnfetchedRowsAreSpooled: a result that a client reads in pieces is not kept in memory, and what is held goes when it is closed.
+// TestUnfetchedRowsAreSpooled checks that unfetched rows are not kept in memory, and are freed on close.
 func TestUnfetchedRowsAreSpooled(t *testing.T) {
 	srv := New(Config{SpoolDir: t.TempDir()})
 	s := &session{server: srv}
@@ -301,7 +301,7 @@ func TestUnfetchedRowsAreSpooled(t *testing.T) {
 	row := make([]any, 5)
 	for i := range 1000 {
 		if err := h.take(row); err != nil || fmt.Sprint(row) != fmt.Sprint([]any{i, text, nil, 1.5, []byte{0}}) {
-			t.Fatalf("%d: %.100v %v", i, row, err)
+			t.Fatalf("%d: %.100v %v, want the inserted row", i, row, err)
 		}
 	}
 
@@ -317,7 +317,7 @@ func TestUnfetchedRowsAreSpooled(t *testing.T) {
 	}
 }
 
-// TestTypesOfExpressions: a program that asks before there is a row hears what PostgreSQL would say.
+// TestTypesOfExpressions checks that expressions are described with PostgreSQL's types before any row exists.
 func TestTypesOfExpressions(t *testing.T) {
 	f := newFixture(t)
 	ctx := t.Context()
@@ -354,7 +354,7 @@ func TestTypesOfExpressions(t *testing.T) {
 
 	for _, sql := range []string{"SELECT CASE", "SELECT f(", "SELECT CAST(", "SELECT CAST(1)", "SELECT , ,", "SELECT ))", "SELECT " + strings.Repeat("(", 100_000)} {
 		if _, err := c.PgConn().Exec(ctx, sql).ReadAll(); state(err) != "42601" {
-			t.Errorf("%.20s: %v", sql, err)
+			t.Errorf("%.20s: %v, want 42601", sql, err)
 		}
 	}
 }

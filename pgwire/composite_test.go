@@ -35,7 +35,7 @@ func TestCompositesAndBitsInBinary(t *testing.T) {
 	var text string
 	err := c.QueryRow(ctx, "SELECT many, one::text FROM t WHERE one = $1::part", want).Scan(&many, &text)
 	if err != nil || !reflect.DeepEqual(many, []part{want}) || text != `(,small,2.0,010000011,"\\x00")` {
-		t.Errorf("got %v and %s: %v", many, text, err)
+		t.Errorf("got %v and %s: %v, want the inserted value", many, text, err)
 	}
 
 	declared, _ := c.TypeMap().TypeForName("part")

@@ -23,7 +23,7 @@ import (
 )
 
 // migration is one statement that changes the schema. It is the session that packages ddl, pgddl
-// and reshape work on.
+// and altertable work on.
 type migration struct {
 	*executor
 	tree            *syntax.Tree

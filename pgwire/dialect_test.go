@@ -65,7 +65,7 @@ func TestShowAllHasNamesAndValues(t *testing.T) {
 	type setting struct{ Name, Setting, Description string }
 	if all := must(pgx.CollectRows(rows, pgx.RowToStructByName[setting])); !slices.Contains(all,
 		setting{Name: "server_version_num", Setting: "150000"}) {
-		t.Error(all)
+		t.Errorf("got %v, want server_version_num = 150000 among them", all)
 	}
 }
 
@@ -146,7 +146,7 @@ func TestBinaryArraysSayWhetherTheyHaveNulls(t *testing.T) {
 	c := newFixtureIn(t, "postgresql").open("").PgConn()
 	r := c.ExecParams(t.Context(), "SELECT ARRAY[1], ARRAY[1, NULL]", nil, nil, nil, []int16{1}).Read()
 	if r.Err != nil || r.Rows[0][0][7] != 0 || r.Rows[0][1][7] != 1 {
-		t.Errorf("got %x, %v", r.Rows, r.Err)
+		t.Errorf("got %x, %v, want the NULL flag only in the second array", r.Rows, r.Err)
 	}
 }
 

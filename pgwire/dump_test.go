@@ -201,7 +201,7 @@ func TestDumpRefusals(t *testing.T) {
 		name := fmt.Sprint("t", i)
 		p.psql(ours, "CREATE "+fmt.Sprintf(c.script, name))
 		if _, err := p.try("", "pg_dump", "-t", name, ours); !strings.Contains(fmt.Sprint(err), c.want) {
-			t.Errorf("%s: %v", c.script, err)
+			t.Errorf("%s: %v, want %v", c.script, err, c.want)
 		}
 	}
 

@@ -122,6 +122,8 @@ func (e *executor) retry(stmt *statement, args []storage.SQLValue, to sink) (tag
 
 var errStale = &storage.SQLError{State: database.StateStale}
 
+// attempt translates a statement if necessary, and passes it to the part that runs its kind. It fails with
+// [database.StateStale] if the translation is outdated.
 func (e *executor) attempt(stmt *statement, args []storage.SQLValue, out *result) (string, error) {
 	if err := e.ensureTranslated(stmt); err != nil {
 		return "", err
@@ -163,6 +165,7 @@ func (e *executor) attempt(stmt *statement, args []storage.SQLValue, out *result
 	return e.runOnDatabase(stmt, args, out)
 }
 
+// runOnDatabase sends a translated statement to storage, and returns its command tag.
 func (e *executor) runOnDatabase(stmt *statement, args []storage.SQLValue, out *result) (string, error) {
 	if _, copies := out.to.(*copySink); !stmt.prepared && !copies { // COPY FROM reads 64 bits
 		out.narrow = narrowColumns(stmt.Columns, false)
@@ -265,6 +268,7 @@ func (e *executor) execInBlock(in storage.SQLStatement, to storage.SQLSink) (don
 	return done, e.end(err)
 }
 
+// do runs a statement in SQLite's dialect, and discards its rows.
 func (e *executor) do(sql string, args ...storage.SQLValue) error {
 	_, err := e.exec(storage.SQLStatement{SQL: sql, Args: args}, &storage.SQLRows{})
 	return err

@@ -482,7 +482,7 @@ func TestDeadlock(t *testing.T) {
 	}
 
 	if got := <-results + " " + <-results; got != "40P01 COMMIT" && got != "COMMIT 40P01" {
-		t.Fatal(got)
+		t.Fatalf("got %v, want one 40P01 and one COMMIT", got)
 	}
 	interleave(t, sessions, "A: ROLLBACK; SELECT n FROM t -> 1, 1")
 }
@@ -515,7 +515,7 @@ func TestDeadlockWithAdvisoryLocks(t *testing.T) {
 		}
 
 		if got := <-results + " " + <-results; got != "40P01 COMMIT" && got != "COMMIT 40P01" {
-			t.Errorf("%q: %s", c, got)
+			t.Errorf("%q: %s, want one 40P01 and one COMMIT", c, got)
 		}
 	}
 }

@@ -24,7 +24,8 @@ import (
 
 const maxChannels = 1000 // of one session
 
-// listener is the part of a session that listens.
+// listener is a session's state for LISTEN. The session's goroutine owns it; [Server.wakeListeners] uses only
+// the atomic fields.
 type listener struct {
 	// channels maps each channel to the last rowid before its LISTEN. It is replaced, not modified.
 	channels map[string]int64

@@ -34,12 +34,12 @@ type lookahead struct {
 
 var travellingVerbs = syntax.NewKeywords("INSERT UPDATE DELETE SELECT WITH")
 
-// startLookahead reports whether s is about to go to another node, and others may go with it.
+// startLookahead reports whether stmt is about to go to another node, and others may go with it.
 func (e *executor) startLookahead(stmt *statement) bool {
 	s := e.session
 	follows := s.server.cfg.Follows
 	switch {
-	case s.ahead.schema != nil: // s has gone with an earlier one
+	case s.ahead.schema != nil: // stmt has gone with an earlier one
 		return false
 	case !writeVerbs.Has(stmt.Verb) && !e.history.final, follows == nil, !follows():
 		return false

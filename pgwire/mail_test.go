@@ -62,7 +62,7 @@ func TestMailInPostgreSQL(t *testing.T) {
 	for _, sql := range []string{"DELETE FROM message", "DROP VIEW thread", "CREATE TABLE t (n int)",
 		"CREATE TEMP TABLE t (n int)", "NOTIFY others"} {
 		if _, err := ann.Exec(t.Context(), sql); err == nil {
-			t.Errorf("%s succeeds", sql)
+			t.Errorf("%s succeeds, want an error", sql)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func TestJoinMail(t *testing.T) {
 			for _, sql := range []string{"DELETE FROM mail.message", "DROP TABLE mail.message",
 				"UPDATE mail.message SET subject = ''", "ALTER TABLE mail.message RENAME TO x"} {
 				if _, err := ann.Exec(t.Context(), sql); err == nil {
-					t.Errorf("%s succeeds", sql)
+					t.Errorf("%s succeeds, want an error", sql)
 				}
 			}
 
@@ -113,7 +113,7 @@ func TestJoinMail(t *testing.T) {
 			err := ann.QueryRow(t.Context(), "SELECT received, seen FROM mail.message WHERE from_address = $1",
 				"di@far.test").Scan(&received, &seen)
 			if err != nil || received.IsZero() || seen {
-				t.Errorf("typed columns: %v %v %v", received, seen, err)
+				t.Errorf("typed columns: %v %v %v, want a time and false", received, seen, err)
 			}
 
 			expectValues(t, f.open("mail.views=off"), [][2]string{{"SET mail.views = on; " + join, "42501"}})
@@ -180,7 +180,7 @@ func TestStoredSQLReadsNoMail(t *testing.T) {
 				_, err = bob.Exec(t.Context(), c[1])
 			}
 			if state(err) != "42501" && !strings.Contains(fmt.Sprint(err), "no such table: main.message") {
-				t.Errorf("%s: %q: %v", dialect, c, err)
+				t.Errorf("%s: %q: %v, want 42501 or no such table", dialect, c, err)
 			}
 		}
 
@@ -207,7 +207,7 @@ func TestJoinLooksMailUp(t *testing.T) {
 	} {
 		expectValues(t, ann, [][2]string{{"SELECT count(*) FROM " + from, "1"}})
 		if plan := brief(ann.PgConn(), "EXPLAIN SELECT count(*) FROM "+from); !looksUp.MatchString(plan) {
-			t.Errorf("%s: %s", from, plan)
+			t.Errorf("%s: %s, want a lookup by address", from, plan)
 		}
 	}
 

@@ -89,7 +89,7 @@ func TestPreparedBeforeMigration(t *testing.T) {
 		f.must(c.Exec(ctx, "BEGIN"))
 		r := c.PgConn().ExecPrepared(ctx, step.sql, [][]byte{[]byte(step.arg)}, nil, nil).Read()
 		if fmt.Sprintf("%s", r.Rows) != step.want && state(r.Err) != step.want {
-			t.Errorf("%s after %s: %s %v", step.sql, step.migration, r.Rows, r.Err)
+			t.Errorf("%s after %s: %s %v, want %v", step.sql, step.migration, r.Rows, r.Err, step.want)
 		}
 		f.must(c.Exec(ctx, "COMMIT"))
 	}
@@ -116,7 +116,7 @@ func TestLongPrepared(t *testing.T) {
 		for range 2 {
 			r := c.ExecPrepared(t.Context(), "", nil, nil, nil).Read()
 			if r.CommandTag.String() != step[1] {
-				t.Errorf("%s: %v %v", step[0], r.CommandTag, r.Err)
+				t.Errorf("%s: %v %v, want %v", step[0], r.CommandTag, r.Err, step[1])
 			}
 		}
 	}
@@ -147,7 +147,7 @@ func TestRebuild(t *testing.T) {
 
 	for _, sql := range []string{"ALTER TABLE t ALTER a DROP DEFAULT", "DROP TABLE t CASCADE"} {
 		if _, err := bob.Exec(t.Context(), sql); state(err) != "42501" {
-			t.Errorf("%s: %v", sql, err)
+			t.Errorf("%s: %v, want 42501", sql, err)
 		}
 	}
 }
@@ -173,7 +173,7 @@ func TestMigrationsLoseNothing(t *testing.T) {
 	} {
 		o := ask(c.PgConn(), step[0], nil, formatText)
 		if o.state != step[1] && fmt.Sprint(o.rows) != step[1] {
-			t.Errorf("%s: %v", step[0], o)
+			t.Errorf("%s: %v, want %v", step[0], o, step[1])
 		}
 	}
 }
@@ -197,7 +197,7 @@ func TestDetailOfDuplicate(t *testing.T) {
 			e, ok := errors.AsType[*pgconn.PgError](err)
 			if !ok || e.ConstraintName != "once" ||
 				e.Detail != `Key (a, "B")=(`+want+`) already exists.` {
-				t.Errorf("%s %s: %#v", begin, sql, err)
+				t.Errorf("%s %s: %#v, want %v", begin, sql, err, want)
 			}
 		}
 	}
@@ -225,7 +225,7 @@ func TestAdvisoryLocks(t *testing.T) {
 	} {
 		if o := ask(step.who, step.sql, nil, formatText); o.state != step.want &&
 			fmt.Sprint(o.rows) != step.want {
-			t.Errorf("%d %s: %v", i, step.sql, o)
+			t.Errorf("%d %s: %v, want %v", i, step.sql, o, step.want)
 		}
 	}
 
@@ -393,7 +393,7 @@ func TestNoWait(t *testing.T) {
 		play(t, []step{{a, "BEGIN; SELECT 1 FOR UPDATE NOWAIT", "[[1]]"}})
 		_, err := b.Exec(t.Context(), "BEGIN; SAVEPOINT s; "+sql).ReadAll()
 		if state(err) != "55P03" && time.Since(began) < database.MaxHold {
-			t.Errorf("%s: %v", sql, err)
+			t.Errorf("%s: %v, want 55P03", sql, err)
 		}
 		play(t, []step{{a, "COMMIT", "COMMIT"}, {b, "ROLLBACK TO s; LOCK t; COMMIT", "COMMIT"}})
 	}

@@ -73,6 +73,6 @@ func TestLargeRowArrivesWhole(t *testing.T) {
 	err := c.QueryRow(t.Context(), `SELECT repeat('a', 2000000), NULL::text, '', array_agg(n)
 		FROM generate_series(1, 3) AS list(n)`).Scan(&text, &null, &empty, &list)
 	if err != nil || len(text) != 2000000 || null != nil || empty != "" || len(list) != 3 {
-		t.Errorf("%d bytes, %v, %q, %v: %v", len(text), null, empty, list, err)
+		t.Errorf("%d bytes, %v, %q, %v: %v, want 2000000 bytes, NULL, an empty text and 3 elements", len(text), null, empty, list, err)
 	}
 }

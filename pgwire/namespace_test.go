@@ -65,7 +65,7 @@ func TestViolationNamesItsSchema(t *testing.T) {
 		_, err := c.Exec(t.Context(), "UPDATE app.t SET "+change+" WHERE id = 2")
 		e, ok := errors.AsType[*pgconn.PgError](err)
 		if !ok || strings.Join([]string{e.SchemaName, e.TableName, e.ConstraintName, e.Detail}, " ") != want {
-			t.Errorf("%s: %#v", change, err)
+			t.Errorf("%s: %#v, want %v", change, err, want)
 		}
 	}
 }

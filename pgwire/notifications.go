@@ -21,11 +21,12 @@ const (
 	notificationLife = 2 * database.DefaultTransactionTime
 )
 
-// notifications is the server's background work for LISTEN and NOTIFY, by database.
+// notifications is the server's background work for LISTEN and NOTIFY, by database. It is safe for
+// concurrent use.
 type notifications struct {
-	mu        sync.Mutex
+	mu        sync.Mutex                   // guards both maps
 	listeners map[string]map[*session]bool // a database's entry lasts as long as its goroutine
-	pruning   map[string]bool
+	pruning   map[string]bool              // present while a goroutine prunes; true if it must go round again
 }
 
 // openOwn opens a session for the server's own statements.

@@ -149,7 +149,7 @@ func TestPgx(t *testing.T) {
 
 			tag, err := c.Exec(ctx, "UPDATE p SET x = x * 2 WHERE id = $1", id)
 			if err != nil || tag.String() != "UPDATE 1" {
-				t.Fatal(tag, err)
+				t.Fatalf("got %v, %v, want UPDATE 1", tag, err)
 			}
 
 			var n string
@@ -161,7 +161,7 @@ func TestPgx(t *testing.T) {
 			var null *string
 			err = c.QueryRow(ctx, "SELECT n, x, b, ok, count(*) OVER () AS c, NULL FROM p WHERE id = $1 LIMIT $2", id, 1).Scan(&n, &x, &b, &ok, &count, &null)
 			if err != nil || n != "héé" || x != 3 || !bytes.Equal(b, blob) || !ok || count != 1 || null != nil {
-				t.Fatal(n, x, b, ok, count, err)
+				t.Fatalf("got %v, %v, %v, %v, %v, %v, want the stored values", n, x, b, ok, count, err)
 			}
 
 			tx, err := c.Begin(ctx)
@@ -171,10 +171,10 @@ func TestPgx(t *testing.T) {
 
 			f.must(tx.Exec(ctx, "INSERT INTO p (n) VALUES ('in tx')"))
 			if _, err := tx.Exec(ctx, "INSERT INTO missing VALUES (1)"); state(err) != "42P01" {
-				t.Fatal(err)
+				t.Fatalf("got %v, want 42P01", err)
 			}
 			if _, err := tx.Exec(ctx, "SELECT 1"); state(err) != "25P02" {
-				t.Fatal(err)
+				t.Fatalf("got %v, want 25P02", err)
 			}
 			if err := tx.Rollback(ctx); err != nil {
 				t.Fatal(err)
@@ -206,7 +206,7 @@ func TestLoginIsRefused(t *testing.T) {
 			c.Close(context.Background())
 			t.Errorf("%s is let in", name)
 		} else if state(err) != test.state {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: %v, want %v", name, err, test.state)
 		}
 	}
 }
@@ -243,7 +243,7 @@ func (f *fixture) connectWhenAdmitted(user string) (c *pgx.Conn) {
 	f.t.Helper()
 	await.Success(f.t, "a connection is free", func() (err error) {
 		if c, err = f.connect(user, "shop", ""); err != nil && state(err) != "53300" {
-			f.t.Fatal(err)
+			f.t.Fatalf("got %v, want success or 53300", err)
 		}
 		return err
 	})
@@ -260,12 +260,12 @@ func TestTransactionStates(t *testing.T) {
 	f.must(b.Exec(ctx, "INSERT INTO t VALUES (2)"))
 
 	if _, err := a.Exec(ctx, "COMMIT"); state(err) != "40001" {
-		t.Fatalf("a conflict: %v", err)
+		t.Fatalf("a conflict: %v, want 40001", err)
 	}
 
 	f.must(a.Exec(ctx, "INSERT INTO t VALUES (3); INSERT INTO t VALUES (4)"))
 	if _, err := a.Exec(ctx, "INSERT INTO t VALUES (5); INSERT INTO nowhere VALUES (6)"); state(err) != "42P01" {
-		t.Fatal(err)
+		t.Fatalf("got %v, want 42P01", err)
 	}
 
 	var sum int64
@@ -276,7 +276,7 @@ func TestTransactionStates(t *testing.T) {
 	f.must(a.Exec(ctx, "BEGIN"))
 	f.must(a.Exec(ctx, "SAVEPOINT s"))
 	if _, err := a.Exec(ctx, "INSERT INTO nowhere VALUES (6)"); state(err) != "42P01" {
-		t.Fatal(err)
+		t.Fatalf("got %v, want 42P01", err)
 	}
 
 	f.must(a.Exec(ctx, "ROLLBACK TO s"))
@@ -335,7 +335,7 @@ func TestIdleTransactionFails(t *testing.T) {
 		}
 		_, err := c.Exec(ctx, "ROLLBACK").ReadAll()
 		if err != nil && state(err) != "25P03" || c.TxStatus() != 'I' {
-			t.Errorf("ROLLBACK: status %c, %v", c.TxStatus(), err)
+			t.Errorf("ROLLBACK: status %c, %v, want status I, and success or 25P03", c.TxStatus(), err)
 		}
 	})
 }
@@ -367,7 +367,7 @@ func TestCopy(t *testing.T) {
 
 	tag, err := c.PgConn().CopyFrom(ctx, strings.NewReader(text), "COPY t FROM STDIN")
 	if err != nil || tag.String() != "COPY 2" {
-		t.Fatal(tag, err)
+		t.Fatalf("got %v, %v, want COPY 2", tag, err)
 	}
 
 	var out bytes.Buffer
@@ -380,7 +380,7 @@ func TestCopy(t *testing.T) {
 		t.Fatalf("%q %v, want %q", out.String(), err, "a,b\nback\\slash,\nx\ty,1\n")
 	}
 	if _, err := c.PgConn().CopyFrom(ctx, strings.NewReader("1,2\n1,2,3,4\n"), "COPY t (a, b) FROM STDIN (FORMAT csv)"); state(err) != "22P04" {
-		t.Fatal(err)
+		t.Fatalf("got %v, want 22P04", err)
 	}
 
 	var count int64

@@ -132,7 +132,7 @@ type stream struct {
 	message  pgproto3.DataRow
 	scratch  []byte
 	maxRows  int64     // rows to send; 0: all
-	overflow *heldRows // receives the rows beyond most
+	overflow *heldRows // receives the rows beyond maxRows
 	local    sink      // if set, receives the result instead of the connection
 }
 

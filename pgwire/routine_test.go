@@ -63,7 +63,7 @@ func TestErrorInBodyHasItsPosition(t *testing.T) {
 		_, err := c.Exec(t.Context(), sql).ReadAll()
 		e, _ := errors.AsType[*pgconn.PgError](err)
 		if e == nil || e.Code != "0A000" || int(e.Position) != strings.Index(sql, "SAVEPOINT")+1 {
-			t.Errorf("%s: %#v", sql, e)
+			t.Errorf("%s: %#v, want 0A000 at SAVEPOINT", sql, e)
 		}
 	}
 }

@@ -71,7 +71,7 @@ type Config struct {
 	Follows func() bool
 }
 
-// Server serves PostgreSQL protocol connections.
+// Server serves PostgreSQL protocol connections. It is safe for concurrent use.
 type Server struct {
 	cfg       Config
 	started   time.Time
@@ -83,12 +83,13 @@ type Server struct {
 	notifications notifications
 	partsFrom     int64 // bytes from which a table may be changed in parts; only tests change it
 
+	// mu guards sessions, users, lastPID and closing. It is taken before a session's mu.
 	mu       sync.Mutex
-	sessions map[uint32]*session
-	users    map[string]int
+	sessions map[uint32]*session // by process ID
+	users    map[string]int      // the number of sessions, by address
 	lastPID  uint32
 	closing  bool
-	wait     sync.WaitGroup
+	wait     sync.WaitGroup // the sessions' goroutines
 }
 
 // New returns a server that is not yet serving.

@@ -19,12 +19,16 @@ import (
 	"trivet/storage"
 )
 
-// session is one connection. All its fields but those under mu belong to its goroutine.
+// session is one client's connection. One goroutine runs it, and owns the fields above mu.
+//
+// Other goroutines (Shutdown, timers, other sessions) may call askToEnd, endAfterTransaction, interrupt and
+// wake, read pid and secret, and read the activity under mu. They unblock an idle session by setting a read
+// deadline in the past.
 type session struct {
 	server    *Server
 	conn      net.Conn
 	backend   *pgproto3.Backend
-	input     *input        // of back
+	input     *input        // of backend
 	arrival   atomic.Uint64 // see [database.Statement.Arrival]
 	log       *slog.Logger
 	pid       uint32
@@ -46,12 +50,12 @@ type session struct {
 	outerSettings   map[string]string // the settings to restore after SET LOCAL, or nil
 	timeZone        timeZone
 	sentSettings    map[string]string // the settings that were last sent as ParameterStatus
-	settingsChanged bool              // settings may differ from told
+	settingsChanged bool              // settings may differ from sentSettings
 	idleTimer       *time.Timer       // see limitIdling; may be nil
 	block           block
 	ahead           lookahead
 	listener        listener
-	local           *local // set instead of conn and back
+	local           *local // set instead of conn and backend
 
 	constants        map[string]string // current_user and the like
 	executor         executor
@@ -63,6 +67,8 @@ type session struct {
 	skipping         bool   // an extended query failed; ignore messages until Sync
 	buffered         int    // bytes not flushed yet
 
+	// mu guards the fields below, and the replacement of conn by its TLS connection. As an exception, the
+	// busy session writes midway without it: others read that field only while idle is set.
 	mu        sync.Mutex
 	ctx       context.Context // for the client's requests; nil before the first
 	cancel    context.CancelFunc
@@ -77,6 +83,7 @@ type session struct {
 // errSessionEnded ends a session whose client has left or was disconnected.
 var errSessionEnded = errors.New("the session is over")
 
+// serve runs the session from its login until the connection closes.
 func (s *session) serve() {
 	defer s.server.removeSession(s)
 	defer func() { s.conn.Close() }()
@@ -114,7 +121,7 @@ func (s *session) serve() {
 func (s *session) release() {
 	s.dropTemporary()
 	defer s.executor.unlock(true, true)
-	defer func() { s.sql.Close() }() // SET may have replaced n.sql
+	defer func() { s.sql.Close() }() // SET may have replaced s.sql
 	defer s.dropCursors(true)
 	defer s.closePortals()
 
@@ -178,6 +185,8 @@ func (s *session) receive() (pgproto3.FrontendMessage, error) {
 	}
 }
 
+// answer handles one message. It sends errors of statements to the client, and returns only those that end the
+// session.
 func (s *session) answer(ctx context.Context, message pgproto3.FrontendMessage) error {
 	if s.answerFromLookahead(message) {
 		return nil
@@ -277,7 +286,7 @@ func (s *session) endAfterTransaction() {
 	s.leaveIfStopping()
 }
 
-// leaveIfStopping ends an idle session if the server is stopping. The caller holds n.mu. It reads
+// leaveIfStopping ends an idle session if the server is stopping. The caller holds s.mu. It reads
 // midway only while the session is idle.
 func (s *session) leaveIfStopping() {
 	if s.stopping && s.idle && !s.midway {
@@ -398,6 +407,7 @@ func (s *session) fail(err error) {
 	s.send(errorResponse("ERROR", err))
 }
 
+// fatal sends the error with which the session ends.
 func (s *session) fatal(code, message string) {
 	s.send(&pgproto3.ErrorResponse{Severity: "FATAL", SeverityUnlocalized: "FATAL", Code: code, Message: message})
 	s.flush() // the session is over either way

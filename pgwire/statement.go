@@ -77,7 +77,7 @@ type translation struct {
 	dialect        pgsql.Dialect
 	zone           *time.Location
 	onPath         bool // see [namesCurrentSchema]
-	readOnly       bool // SQLite has found it to be
+	readOnly       bool // SQLite has confirmed that it only reads
 	valid          bool // SQLite has accepted it as a template
 	declaredParams []types.Type
 	tree           *syntax.Tree // nil: it was not parsed, and goes to SQLite unchanged
@@ -164,6 +164,7 @@ func (e *executor) dialect() pgsql.Dialect {
 	return cmp.Or(pgsql.Dialect(e.session.settings["trivet.dialect"]), pgsql.Mixed)
 }
 
+// isCurrent reports whether t was made for the session's present dialect, schema and time zone.
 func (e *executor) isCurrent(t *translation) bool {
 	// dialect comes first, because it puts e.schema on the current search path.
 	return t != nil && t.dialect == e.dialect() && (t.schema == nil || t.schema == e.schema) && t.zone == e.Zone()
@@ -204,6 +205,7 @@ var (
 	dataVerbs = syntax.NewKeywords("SELECT VALUES TABLE WITH ( INSERT REPLACE UPDATE DELETE MERGE CALL EXPLAIN")
 )
 
+// read parses and binds a statement, bypassing the cache of translations.
 func (e *executor) read(stmt *statement) (t *translation, err error) {
 	t = &translation{Plan: bind.Plan{SQL: stmt.Text}, dialect: e.dialect(), zone: e.Zone(),
 		declaredParams: stmt.declaredParams}

@@ -18,6 +18,7 @@ import (
 	"trivet/storage"
 )
 
+// isCommand reports whether the session runs the statement itself, in [session.runCommand].
 func (stmt *statement) isCommand() bool {
 	switch stmt.Verb {
 	case "SET", "SHOW", "RESET", "DISCARD", "DEALLOCATE", "LISTEN", "UNLISTEN", "NOTIFY", "LOCK",

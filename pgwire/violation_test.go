@@ -48,7 +48,7 @@ func TestConstraintErrorsArePostgreSQLs(t *testing.T) {
 		_, err := c.Exec(t.Context(), sql)
 		e, ok := errors.AsType[*pgconn.PgError](err)
 		if !ok {
-			t.Fatalf("%s: %v", sql, err)
+			t.Fatalf("%s: %v, want a PgError", sql, err)
 		}
 
 		got := strings.Join([]string{e.Code, e.TableName, e.ColumnName, e.ConstraintName, e.Message, e.Detail}, "|")

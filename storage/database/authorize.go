@@ -85,6 +85,8 @@ type authorizer struct {
 // value.
 var authorizers = authorizerTable{open: map[uintptr]*authorizer{}}
 
+// authorizerTable is safe for concurrent use. Its mu guards only the map: each authorizer belongs to the user
+// of its connection.
 type authorizerTable struct {
 	mu   sync.RWMutex
 	open map[uintptr]*authorizer

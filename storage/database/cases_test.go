@@ -112,13 +112,13 @@ func TestTransactionsAndConflicts(t *testing.T) {
 
 	f.must(a, "BEGIN; DELETE FROM t; ROLLBACK")
 	if got := f.must(b, "SELECT n FROM t"); got[0][0] != int64(10) {
-		t.Fatalf("after ROLLBACK: %v", got)
+		t.Fatalf("after ROLLBACK: %v, want 10", got)
 	}
 	f.checkFilesEqual()
 }
 
-// TestClientStatementsEqualToInternalOnes: a client may write what this package runs by itself; it means what the client means, and is
-// allowed as much.
+// TestClientStatementsEqualToInternalOnes checks that a client's statement is classified and authorized as
+// usual, even if this package runs the same text internally.
 func TestClientStatementsEqualToInternalOnes(t *testing.T) {
 	f := newFixture(t, Limits{})
 	f.log.quota = 100
@@ -170,7 +170,7 @@ func TestConcurrentWritersShareEntries(t *testing.T) {
 
 	wait.Wait()
 	if got := f.must(f.session(), "SELECT count(*) FROM t"); got[0][0] != int64(writers*each) {
-		t.Fatalf("%v rows", got)
+		t.Fatalf("%v rows, want %v", got, writers*each)
 	}
 
 	t.Logf("%d statements in %d entries", 2*writers*each, f.log.index)
@@ -239,7 +239,7 @@ func TestRefusedStatements(t *testing.T) {
 	f.checkFilesEqual()
 }
 
-// Whoever has no room is told what there is too little of.
+// TestFullErrorNamesTheLimit checks that an error for lack of space says which limit was reached.
 func TestFullErrorNamesTheLimit(t *testing.T) {
 	f := newFixture(t, Limits{EffectBytes: 1 << 20})
 	s := f.session()
@@ -332,7 +332,7 @@ func TestPrivileges(t *testing.T) {
 			for _, text := range []string{"EXPLAIN " + sql, sql} {
 				_, err := run(s, text)
 				if p < statements[sql] && StateOf(err) != StateDenied || p >= statements[sql] && err != nil {
-					t.Errorf("%s with %s: %v", text, p, err)
+					t.Errorf("%s with %s: %v, want 42501 exactly if the privilege is too low", text, p, err)
 				}
 			}
 		}
@@ -359,7 +359,7 @@ func TestIdleTransactionEnds(t *testing.T) {
 		t.Errorf("COMMIT after the time: %v, want SQLSTATE %v", err, StateIdle)
 	}
 	if got := f.must(s, "SELECT count(*) FROM t"); got[0][0] != int64(0) {
-		t.Errorf("%v rows", got)
+		t.Errorf("%v rows, want 0", got)
 	}
 }
 
@@ -412,12 +412,12 @@ func TestLostProposalLeavesNothing(t *testing.T) {
 		_, err := run(s, "INSERT INTO t VALUES (?)", int64(i))
 		_, again := run(s, "INSERT INTO t VALUES (?)", int64(i))
 		if err == nil && StateOf(again) != StateUnique || err != nil && again != nil {
-			t.Fatalf("%d: %v, then %v", i, err, again)
+			t.Fatalf("%d: %v, then %v, want exactly one insert to succeed", i, err, again)
 		}
 	}
 
 	if got := f.must(s, "SELECT count(*) FROM t"); got[0][0] != int64(10) {
-		t.Fatal(got)
+		t.Fatalf("got %v, want 10", got)
 	}
 
 	var conflict error = ErrVersion
@@ -445,7 +445,7 @@ func TestCheckAfterChangeByOthers(t *testing.T) {
 
 	for _, check := range []string{"PRAGMA integrity_check", "PRAGMA quick_check(3)"} {
 		if got := f.must(s, check); got[0][0] != "ok" {
-			t.Errorf("%s: %v", check, got)
+			t.Errorf("%s: %v, want ok", check, got)
 		}
 	}
 }

@@ -40,7 +40,8 @@ type JobResult struct {
 	Rows     []Rows    `cbor:"2,keyasint"`
 }
 
-// job is a queued Job.
+// job is a queued Job. The goroutine that executes it owns it until done is closed; only then may the caller
+// read result and err.
 type job struct {
 	Job
 	ctx     context.Context
@@ -63,7 +64,8 @@ const (
 	targetBatchJobs = 24
 	// maxClientJobs limits the queued jobs of one client.
 	maxClientJobs = 256
-	// After savepointFreeStreak successful jobs in a row, batches are tried without savepoints.
+	// savepointFreeStreak is how many jobs in a row must succeed before batches are tried without
+	// savepoints.
 	savepointFreeStreak = 1024
 	// maxBatchAttempts limits the retries of a batch after a conflict with another node.
 	maxBatchAttempts = 20
@@ -148,6 +150,7 @@ func (d *Database) Each(ctx context.Context, jobs []Job) ([]JobResult, []error) 
 	return results, errs
 }
 
+// enqueue queues a job without blocking, and starts the committer if it is not running.
 func (d *Database) enqueue(j *job) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -268,7 +271,7 @@ func (d *Database) collect(first *job) []*job {
 	return batch
 }
 
-// isVacuum reports whether the job cannot share a transaction.
+// isVacuum reports whether the job is a VACUUM, which cannot share a transaction.
 func (j *job) isVacuum() bool {
 	return len(j.Statements) == 1 && j.Statements[0].verb() == "VACUUM"
 }

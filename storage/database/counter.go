@@ -18,11 +18,12 @@ const (
 	updateCounter = "UPDATE " + sqlfunc.CounterTable + " SET last = ?, called = ? WHERE id = ?"
 )
 
-// counters holds the counters that some workspace of the writer may lack.
+// counters holds the counters that some workspace of the writer may lack. Detached transactions draw
+// values without the turn, so the counters have their own lock.
 type counters struct {
 	attempts atomic.Uint64 // the last [conn.attempt]
 
-	mu  sync.Mutex
+	mu  sync.Mutex // guards all and its counters; see [conn.lockCounters]
 	all map[int64]*counter
 }
 

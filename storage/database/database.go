@@ -39,7 +39,8 @@ type Host interface {
 	Feed() bool
 }
 
-// Engine holds the limits that all databases of a node share.
+// Engine holds the limits that all databases of a node share. Set its exported fields before the first
+// statement; it is then safe for concurrent use.
 type Engine struct {
 	Limits Limits
 	Budget *Budget
@@ -81,7 +82,7 @@ func NewEngine(limits Limits, budget *Budget) *Engine {
 	return e
 }
 
-// Database gives this node's sessions access to one database.
+// Database gives this node's sessions access to one database. It is safe for concurrent use.
 type Database struct {
 	engine *Engine
 	path   string
@@ -97,20 +98,21 @@ type Database struct {
 	wal        walState
 	diskCredit atomic.Int64 // bytes that commits may write before the next look at the disk
 
-	mu             sync.Mutex
-	generation     int     // grows when the file is replaced
-	idleReaders    []*conn // idle
-	idleWorkspaces []*workspace
-	closed         bool
+	callers   callers
+	writer    writer
+	forwarded sync.Map       // the context.CancelFunc of each job of another node, by its ID
+	newest    atomic.Uint64  // the last version that this node has produced
+	committer sync.WaitGroup // the goroutines that execute jobs; Close waits for them
 
-	callers          callers
-	jobs             chan *job
-	gatherTarget     int // queue length at which gathered is closed; 0 if the committer is not waiting
+	// mu guards the fields below. It is never held while a statement runs.
+	mu               sync.Mutex
+	generation       int // grows when the file is replaced
+	idleReaders      []*conn
+	idleWorkspaces   []*workspace
+	closed           bool
+	jobs             chan *job // sending and closing need mu; receiving does not
+	gatherTarget     int       // queue length at which gathered is closed; 0 if the committer is not waiting
 	gathered         chan struct{}
-	writer           writer
-	forwarded        sync.Map      // the context.CancelFunc of each job of another node, by its ID
-	newest           atomic.Uint64 // the last version that this node has produced
-	committer        sync.WaitGroup
 	committerRunning bool // the committer goroutine is running
 }
 
@@ -180,13 +182,12 @@ type reader struct {
 	hasSlot    bool
 }
 
-// queueTimeout is how long a reader waits in queue.
+// queueTimeout is how long a reader waits for a slot.
 const queueTimeout = 5 * time.Millisecond
 
 // acquireReaderSlot limits concurrent readers to the number of CPUs, so that a few connections with warm caches
-// do all the work. A reader that would wait behind long statements proceeds anyway, and queue
-// returns false.
-func (d *Database) acquireReaderSlot() (inTurn bool) {
+// do all the work. A reader that would wait behind long statements proceeds anyway, without a slot.
+func (d *Database) acquireReaderSlot() (acquired bool) {
 	if d.readerSlots == nil { // views, which belong to one session
 		return false
 	}
@@ -206,11 +207,11 @@ func (d *Database) acquireReaderSlot() (inTurn bool) {
 }
 
 func (d *Database) reader(ctx context.Context) (*reader, error) {
-	inTurn := d.acquireReaderSlot()
+	hasSlot := d.acquireReaderSlot()
 	r, err := d.connect(ctx)
 	if err == nil {
-		r.hasSlot = inTurn
-	} else if inTurn {
+		r.hasSlot = hasSlot
+	} else if hasSlot {
 		<-d.readerSlots
 	}
 	return r, err
@@ -286,7 +287,8 @@ func (r *reader) done() {
 }
 
 // workspace executes write transactions. It consists of a connection to an overlay, and the
-// snapshot under the overlay.
+// snapshot under the overlay. It has one owner at a time: a private transaction, a detached one, or the
+// holder of the writer's turn.
 type workspace struct {
 	*conn
 	d             *Database

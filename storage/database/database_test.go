@@ -180,7 +180,7 @@ func TestEffectsKeepFilesIdentical(t *testing.T) {
 	}
 
 	if rows := f.must(s, "SELECT count(*) FROM t"); rows[0][0].(int64) < 2 {
-		t.Fatal(rows)
+		t.Fatalf("got %v, want at least 2", rows)
 	}
 	f.checkFilesEqual()
 }

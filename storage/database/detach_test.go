@@ -300,7 +300,7 @@ func TestSnapshotTransfers(t *testing.T) {
 				committed(s, "ROLLBACK")
 				return err
 			} else if len(rows.Data) > 0 && rows.Data[0][0] != int64(0) {
-				t.Errorf("%s: %v", sql, rows.Data)
+				t.Errorf("%s: %v, want 0", sql, rows.Data)
 			}
 		}
 		return nil

@@ -45,7 +45,7 @@ func TestTransactionAmongSingleStatements(t *testing.T) {
 				break
 			}
 			if StateOf(err) != StateConflict || lost > 50 {
-				t.Fatalf("after %d conflicts: %v", lost, err)
+				t.Fatalf("after %d conflicts: %v, want at most 50 conflicts and no other error", lost, err)
 			}
 		}
 
@@ -79,7 +79,7 @@ func increment(ctx context.Context, s *Session) error {
 	return err
 }
 
-// TestHoldEnds: nobody can hold up others by not letting go.
+// TestHoldEnds checks that the write lock expires if its holder never releases it.
 func TestHoldEnds(t *testing.T) {
 	f := newFixture(t, Limits{})
 	release, err := f.Hold(context.Background(), 50*time.Millisecond)
@@ -176,7 +176,7 @@ func TestStatementsOnTwoNodes(t *testing.T) {
 				rows := &Rows{}
 				out, _, err := s.Run(ctx, Statement{SQL: "INSERT INTO t (b) VALUES (?) RETURNING b", Args: []Value{fmt.Sprint(i, k)}}, rows)
 				if err != nil || out.Changed != 1 || rows.Data[0][0] != fmt.Sprint(i, k) {
-					t.Errorf("%v %v %v", out, rows.Data, err)
+					t.Errorf("%v %v %v, want one changed row, returned", out, rows.Data, err)
 					return
 				}
 			}
@@ -185,7 +185,7 @@ func TestStatementsOnTwoNodes(t *testing.T) {
 
 	all.Wait()
 	if got := f.must(f.session(), "SELECT count(*) FROM t")[0][0]; got != int64(400) {
-		t.Errorf("%v rows", got)
+		t.Errorf("%v rows, want 400", got)
 	}
 
 	s := follower.NewSession(access)

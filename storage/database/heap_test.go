@@ -100,6 +100,6 @@ func TestReturnLimitHoldsWhenMetExactly(t *testing.T) {
 func TestValueOutgrowsItsSlot(t *testing.T) {
 	got := openPlain(t, ":memory:", "").do("SELECT replace(printf('%.4200c', 'a'), 'a', 'bc')")
 	if got != strings.Repeat("bc", 4200) {
-		t.Errorf("got %.40q, %d bytes", got, len(got))
+		t.Errorf("got %.40q, %d bytes, want bc 4200 times", got, len(got))
 	}
 }

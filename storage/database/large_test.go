@@ -69,7 +69,7 @@ func TestSpoolFillsUp(t *testing.T) {
 		}
 
 		if StateOf(err) != StateFull || !strings.Contains(err.Error(), "disk") {
-			t.Fatalf("after %d checks: %v", checks, err)
+			t.Fatalf("after %d checks: %v, want 53100 about the disk", checks, err)
 		}
 		f.expect("[[0]]", s, "UPDATE t SET n = (SELECT sum(i) FROM big) WHERE id = 1 RETURNING n")
 	}
@@ -83,7 +83,7 @@ func (f *fixture) waits(sql string) bool {
 	f.t.Helper()
 	_, _, err := f.session().Run(context.Background(), Statement{SQL: sql, ReadCommitted: true, Patience: 1}, &Rows{})
 	if err != nil && StateOf(err) != StateLocked {
-		f.t.Fatalf("%s: %v", sql, err)
+		f.t.Fatalf("%s: %v, want success or 55P03", sql, err)
 	}
 	return err != nil
 }
@@ -171,7 +171,7 @@ func TestStagedPagesAreTracked(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, changed := tracker.Mark("/", []string{file.path}, mark); len(changed[file.path]) != int(effect.Pages) {
-		t.Errorf("%v of %d pages", changed, effect.Pages)
+		t.Errorf("%v of %d pages, want all", changed, effect.Pages)
 	}
 }
 

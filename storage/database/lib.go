@@ -57,7 +57,7 @@ type conn struct {
 
 	plain      map[string]*stmt // the cache of [conn.Query]
 	cache      map[string]*stmt // cached prepared statements, by text
-	cacheOrder []string         // keys of kept, least recently used first
+	cacheOrder []string         // keys of cache, least recently used first
 }
 
 // conns maps handles to open connections, because a C callback cannot carry a Go value.

@@ -113,7 +113,8 @@ var libraryLimits = [...]struct{ limit, value int32 }{
 	{lib.SQLITE_LIMIT_WORKER_THREADS, 0},
 }
 
-// Budget limits memory that several users share, such as all overlays of a node.
+// Budget limits memory that several users share, such as all overlays of a node. It is safe for
+// concurrent use.
 type Budget struct {
 	maxBytes int64
 	used     atomic.Int64

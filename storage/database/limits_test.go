@@ -71,7 +71,7 @@ func TestDefaultWriteTimeStaysWithinOtherLimits(t *testing.T) {
 			t.Fatal(err)
 		}
 		if end, _ := w.withWriteTime(t.Context()).Deadline(); time.Until(end) > 11*time.Second {
-			t.Errorf("%+v: %v", limits, time.Until(end))
+			t.Errorf("%+v: %v, want at most 11s", limits, time.Until(end))
 		}
 
 		w.close()
@@ -150,7 +150,7 @@ func TestEndlessInsertTimesOut(t *testing.T) {
 
 		_, err := run(s, numbers(12_000)+"INSERT INTO t SELECT pg_lastval(), zeroblob(?) FROM n", int64(rowPages*pageSize))
 		if took := time.Since(began); StateOf(err) != StateCanceled || took < 2*DefaultReadTime {
-			t.Errorf("after %v: %v", took, err)
+			t.Errorf("after %v: %v, want 57014 after at least twice DefaultReadTime", took, err)
 		}
 	})
 }

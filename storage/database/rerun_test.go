@@ -47,7 +47,7 @@ func TestCommitAfterConcurrentChanges(t *testing.T) {
 
 			_, err := run(a, "COMMIT")
 			if err == nil && test.want != "" || err != nil && StateOf(err) != test.want {
-				t.Errorf("COMMIT: %v", err)
+				t.Errorf("COMMIT: %v, want %q", err, test.want)
 			}
 			if a.Status() != TxIdle {
 				t.Errorf("status %c, want %v", a.Status(), TxIdle)
@@ -83,7 +83,7 @@ func TestRowidAfterRerun(t *testing.T) {
 	f.must(a, "COMMIT")
 
 	if got := f.must(a, "SELECT last_insert_rowid(), CAST(v AS TEXT) FROM t WHERE id = 2"); fmt.Sprint(got) != "[[2 mine]]" {
-		t.Errorf("%v", got)
+		t.Errorf("got %v, want [[2 mine]]", got)
 	}
 }
 

@@ -35,7 +35,9 @@ type Session struct {
 	// Account is the ID of the account whose share of the disk the session's temporary data use.
 	Account int64
 
-	mu                 sync.Mutex // against the timer that ends an idle transaction
+	// mu guards the fields below, and the transaction, against the timer that ends an idle one.
+	// Exported methods hold it for a whole statement, and unexported ones rely on that.
+	mu                 sync.Mutex
 	tx                 *transaction
 	conflictedDuration time.Duration // duration of the last transaction if it lost a conflict, otherwise 0
 	lastID             int64

@@ -17,6 +17,8 @@ import (
 // Normally it locks rows, and is parked or detached while others use the writer.
 // An appending one is the start of a private transaction: it has only inserted rows, and ends
 // instead of being parked. Its session then continues without the writer.
+//
+// Any goroutine may call failure, end, forget and close, as the timer of the lease does.
 type sharedTx struct {
 	wr        *writer
 	id        uint64
@@ -26,7 +28,7 @@ type sharedTx struct {
 	done      chan struct{} // closed when it ends
 	cause     error         // why it has ended; guarded by wr.mu
 
-	// These concern the current statement.
+	// These concern the current statement. The goroutine that executes its step owns them.
 	priorCommits ticket // the commits before its end
 	stale        bool   // it has met a commit that its workspace lacks
 	mustKeepTurn bool   // it must not step aside
@@ -354,7 +356,8 @@ func (t *sharedTx) runAndLock(ctx context.Context, w *workspace, j *Job, sink Si
 	return out, replays, err
 }
 
-// unlessPremature returns the error of a statement, unless that should have waited for a row before it failed.
+// unlessPremature returns cause, the error of a statement. If the statement has touched a row that another
+// transaction is changing, it returns that conflict instead, because the statement may succeed after waiting.
 func (w *workspace) unlessPremature(cause error) error {
 	if !showsData(StateOf(cause)) || !w.inTransaction() {
 		return cause

@@ -121,7 +121,7 @@ func TestFailedCommitEndsWhatFollowed(t *testing.T) {
 		all.Wait()
 
 		if results != [...]string{"57P01", "40001", "[]"} {
-			t.Errorf("results: %q", results)
+			t.Errorf("results: %q, want 57P01, 40001 and []", results)
 		}
 
 		f.expect("40001", open, "COMMIT")
@@ -182,7 +182,7 @@ func TestLocksOfALostNodeExpire(t *testing.T) {
 		link.cut.Store(true)
 		cut := time.Now()
 		if got := <-done; got != "[[10]]" || time.Since(cut) > leaseTime {
-			t.Errorf("got %s after %v", got, time.Since(cut))
+			t.Errorf("got %s after %v, want [[10]] within leaseTime", got, time.Since(cut))
 		}
 		f.expect("40001", far, "COMMIT")
 	})

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestSchemaChangedElsewhere: what a connection knows of the schema may be old,
-// and SQLite does not look in all cases.
+// TestSchemaChangedElsewhere checks that a connection notices another's schema change, which SQLite does not
+// always do by itself.
 func TestSchemaChangedElsewhere(t *testing.T) {
 	f := newFixture(t, Limits{})
 	a, b := f.session(), f.session()
@@ -40,7 +40,8 @@ func TestSchemaChangedElsewhere(t *testing.T) {
 	f.checkFilesEqual()
 }
 
-// TestIfExistsSeesNewObject: what a statement with IF EXISTS is about may have come since it was prepared.
+// TestIfExistsSeesNewObject checks that IF EXISTS finds an object that was created after the statement was
+// prepared.
 func TestIfExistsSeesNewObject(t *testing.T) {
 	f := newFixture(t, Limits{})
 	s := f.session()

@@ -8,7 +8,7 @@ import (
 )
 
 // stepClient is a session's handle of a [sharedTx], which is on the node that was the leader at
-// its first step.
+// its first step. Only notify and cancelUntil may be called concurrently with other methods.
 type stepClient struct {
 	d         *Database
 	id        uint64

@@ -93,7 +93,7 @@ func TestRewriteForCommitStopsNobody(t *testing.T) {
 		close(resume)
 
 		if got := <-result; got != "[[103 100]]" || ownWrites.Load() != 200 {
-			t.Errorf("%s after %d writes", got, ownWrites.Load())
+			t.Errorf("%s after %d writes, want [[103 100]] after 200", got, ownWrites.Load())
 		}
 		f.checkFilesEqual()
 	}
@@ -228,6 +228,6 @@ func TestFeedReportsNoCopiedRows(t *testing.T) {
 
 	rows, err := UnpackChanges(log.last)
 	if got := string(rows); err != nil || !strings.Contains(got, "delete") || strings.Contains(got, "insert") {
-		t.Errorf("%s: %v", got, err)
+		t.Errorf("%s: %v, want a delete and no insert", got, err)
 	}
 }

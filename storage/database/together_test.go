@@ -56,7 +56,8 @@ func TestRepeatedJobLeavesNoGap(t *testing.T) {
 	f.expect("[[4]]", s, "SELECT max(id) FROM t")
 }
 
-// TestReadersStayOpen, and none waits for ever behind those who have the turns.
+// TestReadersStayOpen checks that read connections are reused, and that a reader proceeds when all slots stay
+// taken.
 func TestReadersStayOpen(t *testing.T) {
 	need.FullRun(t)
 	d := newFixture(t, Limits{}).session().db

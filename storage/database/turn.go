@@ -10,9 +10,10 @@ import (
 // turnLock is the lock by which transactions share one connection.
 //
 // It is granted in order of arrival, except that a transaction may keep precedence for a moment
-// between its statements, to save being parked. The zero value is unlocked.
+// between its statements, to save being parked. The zero value is unlocked. It is safe for concurrent use, and
+// need not be released by the goroutine that acquired it.
 type turnLock struct {
-	mu     sync.Mutex
+	mu     sync.Mutex // guards all fields
 	busy   bool
 	keeper *sharedTx // has precedence until the time until; may be nil
 	until  time.Time
@@ -28,6 +29,7 @@ func (t *turnLock) TryAcquire(tx *sharedTx) bool {
 	return t.take(tx)
 }
 
+// take is TryAcquire for a caller that holds mu.
 func (t *turnLock) take(tx *sharedTx) bool {
 	if t.busy {
 		return false
@@ -98,7 +100,7 @@ func (t *turnLock) Waiting() int {
 	return len(t.queue)
 }
 
-// dispatch grants the turn to the first waiter, now or when the precedence ends.
+// dispatch grants the turn to the first waiter, now or when the precedence ends. The caller holds mu.
 func (t *turnLock) dispatch() {
 	if t.busy || len(t.queue) == 0 {
 		return

@@ -15,6 +15,10 @@ import (
 
 // writer is the workspace on which a node executes autocommit statements and [sharedTx]s, one at a
 // time. It is always on the newest state, including commits that are still being replicated.
+//
+// The turn is the right to use that workspace, and is held while a statement runs. The methods in this file
+// require it, except cleanUp, which takes it, and transactions. The mutex mu is held only briefly, with or
+// without the turn, so that any goroutine can find or end a transaction while another's statement runs.
 type writer struct {
 	d                 *Database
 	turn              turnLock
@@ -36,6 +40,7 @@ type writer struct {
 	favored      *sharedTx // has [step.Priority] until favoredUntil; may be nil
 	favoredUntil time.Time
 
+	// mu guards open and ended, and each transaction's cause, unsent and onEnd.
 	mu    sync.Mutex
 	open  map[uint64]*sharedTx
 	ended []*sharedTx // whose locks and changes are still to be removed
@@ -47,7 +52,8 @@ type ticket = pages.Ticket[RowChange]
 var errWriterLost = fail(StateConflict, "begin the transaction again",
 	"the transaction was rolled back, because the leader has changed or could not commit")
 
-// check removes what has ended. It returns why t has ended, or nil. t may be nil.
+// check resets a broken writer, and cleans up after ended transactions. It returns why t has ended, or nil. t
+// may be nil.
 func (wr *writer) check(t *sharedTx) error {
 	if wr.broken() {
 		wr.reset()
@@ -101,7 +107,8 @@ func (w *workspace) notRestored(err error) *Error {
 		Message: "could not serialize access: " + err.Error()}
 }
 
-// releaseTurn releases the turn.
+// releaseTurn cleans up after ended transactions, and releases the turn. The resident or the favored
+// transaction keeps precedence for its next statement.
 func (wr *writer) releaseTurn() {
 	wr.sweep()
 	if t := wr.resident; t != nil && t.set.Open() {
