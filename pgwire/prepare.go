@@ -1,0 +1,96 @@
+package pgwire
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+	"trivet/storage"
+)
+
+// prepareSQL runs PREPARE name [(types)] AS statement.
+func (s *session) prepareSQL(ctx context.Context, stmt *statement) error {
+	tokens := stmt.Tokens()
+	if len(tokens) > 1 && tokens[1].Is("TRANSACTION") {
+		return &storage.SQLError{State: "0A000", Message: "prepared transactions are not supported", Hint: "COMMIT is durable on a majority of the nodes when it returns"}
+	}
+
+	as := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("AS") })
+	if as < 2 {
+		return &storage.SQLError{State: "42601", Message: "write PREPARE name AS statement"}
+	}
+
+	text := stmt.Text[tokens[as].End():]
+	if as > 4 && s.databaseIsPostgreSQL() {
+		text = castParameters(text, stmt.Text[tokens[2].End():tokens[as-1].Pos])
+	}
+	return s.prepare(ctx, s.objectName(tokens[1]), s.newStatement(text))
+}
+
+// castParameters casts the parameters of a statement to a list of types.
+func castParameters(sql, list string) string {
+	var names []string
+	from, depth := 0, 0
+	for t := range syntax.Scan(list + ",") {
+		switch {
+		case t.Is("("):
+			depth++
+		case t.Is(")"):
+			depth--
+		case t.Is(",") && depth == 0:
+			names, from = append(names, list[from:t.Pos]), t.End()
+		}
+	}
+
+	var out strings.Builder
+	end := 0
+	for t := range syntax.Scan(sql) {
+		if i, _ := strconv.Atoi(t.Text[1:]); t.Kind == syntax.Parameter && i >= 1 && i <= len(names) &&
+			out.Len() <= syntax.MaxSize {
+			out.WriteString(sql[end:t.Pos] + "(" + t.Text + "::" + names[i-1] + ")")
+			end = t.End()
+		}
+	}
+	return out.String() + sql[end:]
+}
+
+// expand resolves EXECUTE name [(values)] to the prepared statement, with the values substituted
+// for its parameters. It returns any other statement unchanged.
+func (s *session) expand(stmt *statement) (*statement, error) {
+	if stmt.Verb != "EXECUTE" {
+		return stmt, nil
+	}
+
+	tree, err := stmt.Parse(s.executor.namespace)
+	if err != nil {
+		return nil, err
+	}
+
+	call := tree.Root.(*syntax.Call)
+	if stmt, err = s.statement(call.Name.Name); err != nil {
+		return nil, err
+	}
+
+	var out strings.Builder
+	end := 0
+	for t := range syntax.Scan(stmt.Text) {
+		if t.Kind != syntax.Parameter || t.Is("?") || out.Len() > syntax.MaxSize {
+			continue
+		}
+
+		i, err := strconv.Atoi(t.Text[1:])
+		if err != nil || i < 1 || i > len(call.Args) {
+			return nil, pgsql.Errorf("42601",
+				"wrong number of parameters for prepared statement %q",
+				call.Name.Name)
+		}
+
+		out.WriteString(stmt.Text[end:t.Pos] + "(" + tree.Text(call.Args[i-1]) + ")")
+		end = t.End()
+	}
+
+	return s.newStatement(out.String() + stmt.Text[end:]), nil
+}
