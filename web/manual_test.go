@@ -31,6 +31,7 @@ func TestManualSearch(t *testing.T) {
 	for asked, want := range map[string]string{
 		"copying":                          "/docs#back-up /docs/howto/backup /docs/reference",
 		"everything first":                 "near /docs /docs#back-up",
+		"get":                              "/docs",
 		"headings":                         "/docs/howto/backup",
 		`"heading* OR text:(`:              "near /docs/howto/backup",
 		"  ":                               "near",

@@ -16,6 +16,8 @@ var stopWords = strings.Fields(`a about am an and any are as at be being but by 
 	some specific support supported t that the there this to trivet up use using want way we what when where which why will
 	with work would you your`)
 
+func isStopWord(word string) bool { return slices.Contains(stopWords, word) }
+
 // manualWords has the manual's term for a common word. The word itself is so rare there that it would outweigh all others.
 var manualWords = map[string]string{"email": "mail", "cert": "certificate", "admin": "administrator", "instance": "node"}
 
@@ -30,14 +32,19 @@ func termsOf(question string) (terms []string) {
 	separates := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 	question = strings.ReplaceAll(strings.ToLower(question), "e-mail", "email")
 
-	for word := range strings.FieldsFuncSeq(question, separates) {
+	words := strings.FieldsFunc(question, separates)
+	if subject := slices.DeleteFunc(slices.Clone(words), isStopWord); len(subject) > 0 {
+		words = subject // otherwise the stop words are the subject, as in SQL's WITH or USING
+	}
+
+	for _, word := range words {
 		singular := strings.TrimSuffix(word, "s")
 		term := `"` + cmp.Or(manualWords[singular], word) + `"`
 		if other := synonyms[singular]; other != "" {
 			term += ` OR "` + other + `"`
 		}
 
-		if len(terms) < maxTerms && !slices.Contains(stopWords, word) && !slices.Contains(terms, term) {
+		if len(terms) < maxTerms && !slices.Contains(terms, term) {
 			terms = append(terms, term)
 		}
 	}
