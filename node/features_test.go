@@ -24,7 +24,7 @@ func TestFeatureDeclarationsAreComplete(t *testing.T) {
 		claim := func(what string, names ...string) {
 			for _, name := range names {
 				if other := owners[what+name]; other != "" {
-					t.Errorf("both %s and %s declare the %s, want none", other, f.Name, what+name)
+					t.Errorf("both %s and %s declare the %s", other, f.Name, what+name)
 				}
 				owners[what+name] = f.Name
 			}

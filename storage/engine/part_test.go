@@ -137,6 +137,6 @@ func TestFormatStays(t *testing.T) {
 	}
 
 	if got := hex.EncodeToString(h.Sum(nil)); got != want {
-		t.Errorf("a stored format has changed (digest %s): add a step or a rank instead, want %v", got, want)
+		t.Errorf("a stored format has changed (digest %s, want %v): add a step or a rank instead", got, want)
 	}
 }

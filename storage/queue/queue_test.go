@@ -477,7 +477,7 @@ func TestSenderRoutes(t *testing.T) {
 				t.Errorf("%+v: %+v, want the case's route, with its password", c, r)
 			}
 		} else if c.want != "" {
-			t.Errorf("%+v: none, want want none", c)
+			t.Errorf("%+v: got no route, want %s", c, c.want)
 		}
 	}
 

@@ -30,7 +30,7 @@ func (f *Fault) Error() string { return Name(f.ID) + ": " + f.Cause.Error() }
 
 func (f *Fault) Unwrap() error { return f.Cause }
 
-// FaultOf wraps err as a copyFault, unless it is a full disk or a failed fsync, which affect the
+// FaultOf wraps err as a [Fault], unless it is a full disk or a failed fsync, which affect the
 // whole node.
 func FaultOf(id int64, err error) error {
 	if err == nil || disk.IsFull(err) || database.IsFailedFsync(err) {
