@@ -44,7 +44,9 @@ func (s *session) recordIdle(status byte) {
 	if status != 'I' && s.activity.status == 'I' {
 		s.activity.transactionStart = s.activity.queryStart
 	}
-	s.activity.status, s.activity.stateChange, s.idle = status, time.Now(), true
+	s.activity.status = status
+	s.activity.stateChange = time.Now()
+	s.idle = true
 }
 
 // state returns the value of the column pg_stat_activity.state.

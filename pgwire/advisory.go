@@ -110,10 +110,11 @@ func (e *executor) lock(key string, transaction bool) (err error) {
 // tryLock takes an advisory lock for the transaction or the session, and reports whether it was available.
 func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 	if e.locks[key] == nil {
-		store, ok := e.session.server.cfg.Databases.(leaseStore)
-		if !ok || e.session.database == storage.MailDatabase { // all accounts share the mail database
+		store := e.session.server.leases
+		if store == nil || e.session.database == storage.MailDatabase { // all accounts share the mail database
 			return false, pgsql.Unsupported("an advisory lock in this database", "use another")
-		} else if len(e.locks) >= maxLocks {
+		}
+		if len(e.locks) >= maxLocks {
 			return false, tooMany("advisory locks")
 		}
 
@@ -126,7 +127,8 @@ func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 			e.tx.context.Session, leaseLife)
 		if storage.KindOf(err) == storage.KindExists {
 			return false, nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return false, err
 		}
 

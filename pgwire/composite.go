@@ -42,7 +42,8 @@ func (e *executor) declaredType(oid uint32) (t types.Type, err error) {
 		for _, t := range composite.All(pgsql.Must(e.Schema())) {
 			if clientOID(t) == oid {
 				return t, nil
-			} else if clientOID(t.Array()) == oid {
+			}
+			if clientOID(t.Array()) == oid {
 				return t.Array(), nil
 			}
 		}

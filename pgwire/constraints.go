@@ -11,6 +11,7 @@ import (
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // setConstraints runs SET CONSTRAINTS. IMMEDIATE checks all deferred foreign keys now; their later
@@ -23,7 +24,7 @@ func (s *session) setConstraints(ctx context.Context, tokens []syntax.Token) (er
 	switch {
 	case len(tokens) < 3 || !mode.Is("IMMEDIATE") && !mode.Is("DEFERRED"):
 		return pgsql.Errorf("42601", "write SET CONSTRAINTS ALL DEFERRED, or IMMEDIATE")
-	case s.sql.Status() == 'I':
+	case s.sql.Status() == database.TxIdle:
 		s.notice("25P01", "SET CONSTRAINTS can only be used in transaction blocks")
 		return nil
 	}

@@ -200,7 +200,7 @@ func (d *copyData) Read(into []byte) (int, error) {
 func (s *session) copyIn(ctx context.Context, c *copyCommand) (count int64, err error) {
 	e := s.executorFor(ctx)
 	rows, err := c.newBatch(e)
-	if err == nil && s.sql.Status() == 'I' {
+	if err == nil && s.sql.Status() == database.TxIdle {
 		err = e.do("BEGIN")
 		defer func() { err = e.end(err) }()
 	}

@@ -63,7 +63,8 @@ func parseCopy(s syntax.Statement) (*copyCommand, error) {
 	c := &copyCommand{delimiter: '\t', null: `\N`, quote: '"'}
 	next() // COPY
 	if c.table = next(); c.table == "(" {
-		c.table, c.query = "", inside()
+		c.table = ""
+		c.query = inside()
 	}
 
 	word := next()
@@ -107,7 +108,8 @@ func (c *copyCommand) options(tokens []syntax.Token) error {
 
 		switch strings.ToUpper(tokens[i].Text) {
 		case "FORMAT":
-			c.csv, c.binary = strings.EqualFold(value, "csv"), strings.EqualFold(value, "binary")
+			c.csv = strings.EqualFold(value, "csv")
+			c.binary = strings.EqualFold(value, "binary")
 			if !c.csv && !c.binary && !strings.EqualFold(value, "text") {
 				return &storage.SQLError{State: "22023", Message: fmt.Sprintf("COPY format %q not recognized", value), Hint: "it is text, csv or binary"}
 			}

@@ -109,7 +109,8 @@ func (r *copyReader) chunk(most int) (c chunk, more bool) {
 		row, err := r.row()
 		if errors.Is(err, io.EOF) {
 			return c, false
-		} else if err != nil {
+		}
+		if err != nil {
 			return chunk{err: err}, false
 		}
 

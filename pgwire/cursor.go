@@ -14,6 +14,7 @@ import (
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // MaxCursors is how many cursors a connection may hold.
@@ -65,7 +66,7 @@ func (s *session) declare(ctx context.Context, stmt *statement) error {
 		}
 	}
 
-	if !c.hold && s.sql.Status() == 'I' {
+	if !c.hold && s.sql.Status() == database.TxIdle {
 		return &storage.SQLError{State: "25P01", Message: "DECLARE CURSOR can only be used in transaction blocks", Hint: "begin one, or write WITH HOLD"}
 	}
 	if s.cursors[name] != nil {

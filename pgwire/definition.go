@@ -112,7 +112,8 @@ const maxRepeated = 200
 
 // attempt runs the statement once.
 func (m *migration) attempt() error {
-	m.ownsTransaction, m.wrote = false, false
+	m.ownsTransaction = false
+	m.wrote = false
 	err := ddl.Run(m, m.tree, m.dialect())
 	if !m.ownsTransaction {
 		return err
@@ -140,7 +141,8 @@ func (m *migration) inParts(tooLarge error, before history, open bool) (err erro
 			"outside a transaction, or first in one; a large table is then changed in parts"}
 	}
 
-	m.large, m.silent = true, true
+	m.large = true
+	m.silent = true
 	table := ""
 	for range maxAttempts {
 		if open {
@@ -155,7 +157,8 @@ func (m *migration) inParts(tooLarge error, before history, open bool) (err erro
 			err = nil
 			m.schema = nil
 			continue
-		} else if !ok {
+		}
+		if !ok {
 			return renamed(err, copyName, table)
 		}
 

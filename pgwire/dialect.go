@@ -61,7 +61,8 @@ func (s *session) untranslated() bool { return s.settings[pgsetting.Untranslated
 func (s *session) refuseSQLite(t *translation) error {
 	if !s.databaseIsPostgreSQL() {
 		return nil
-	} else if t.parseErr != nil {
+	}
+	if t.parseErr != nil {
 		return t.parseErr
 	}
 	return dialect.RefuseSQLite(t.tree)

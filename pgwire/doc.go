@@ -6,7 +6,7 @@
 // SQL text with the types that client and server agreed on. A portal is a statement with bound
 // parameters. The session's executor translates statements with package pgsql and its subpackages.
 // Package catalog answers queries of the system catalogues, and the session itself runs SET, SHOW
-// and similar commands (utility.go).
+// and similar commands (utility.go, set.go).
 //
 // See https://www.postgresql.org/docs/current/protocol.html. Comments use its message names.
 package pgwire

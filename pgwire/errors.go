@@ -130,7 +130,9 @@ func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 		r.SchemaName = v.namespace
 		r.TableName = v.table
 		r.ColumnName = v.column
-		r.ConstraintName, r.Detail, r.Message = v.constraint, v.detail, cmp.Or(v.message, r.Message)
+		r.ConstraintName = v.constraint
+		r.Detail = v.detail
+		r.Message = cmp.Or(v.message, r.Message)
 	}
 	return r
 }

@@ -61,7 +61,8 @@ func visible[T any](t *translation, row []T) []T {
 func (r *result) begin(first []storage.SQLValue) error {
 	if r.stmt.prepared && len(r.stmt.columns) != len(r.names) {
 		return errResultTypeChanged
-	} else if r.stmt.prepared {
+	}
+	if r.stmt.prepared {
 		return r.to.begin(r.stmt.columns)
 	}
 
@@ -193,13 +194,15 @@ func (e *executor) request(stmt *statement, args []storage.SQLValue) storage.SQL
 	in := storage.SQLStatement{SQL: stmt.SQL, Args: append(args, stmt.keys...), Alone: true, Continues: stmt.continues}
 	switch {
 	case !e.session.databaseIsPostgreSQL() && stmt.beginsWriting():
-		in.Lock, in.Patience = true, e.session.lockTimeout(false)
+		in.Lock = true
+		in.Patience = e.session.lockTimeout(false)
 	case stmt.tree == nil:
 	case stmt.tree.NoWait && e.locksAtAllLevels(): // it still waits for its tables
 		in.Lock = true
 		in.Locking = sqlfunc.NoWait
 	case stmt.tree.Locks:
-		in.Lock, in.Patience = true, e.session.lockTimeout(stmt.tree.NoWait)
+		in.Lock = true
+		in.Patience = e.session.lockTimeout(stmt.tree.NoWait)
 	}
 
 	if stmt.schema != nil {
@@ -216,14 +219,19 @@ func (stmt *statement) fit(
 	args []storage.SQLValue, zone *time.Location,
 ) (fitted []storage.SQLValue, err error) {
 	fitted = slices.Clone(args)
-	for i := 0; err == nil && i < min(len(args), len(stmt.Params)); i++ {
-		if now, described := &stmt.Params[i], &stmt.params[i]; now.Known() && (now.OID != described.OID || now.Descriptor() != described.Descriptor()) {
+	for i := range min(len(args), len(stmt.Params)) {
+		now, described := &stmt.Params[i], &stmt.params[i]
+		retyped := now.Known() && (now.OID != described.OID || now.Descriptor() != described.Descriptor())
+		if retyped {
 			fitted[i], err = types.Assign(args[i], described.In(zone), now.In(zone))
 		} else if now.Sized {
 			fitted[i], err = now.Fit(args[i])
 		}
+		if err != nil {
+			return fitted, err
+		}
 	}
-	return fitted, err
+	return fitted, nil
 }
 
 // exec runs a statement that is already in SQLite's dialect.
@@ -254,7 +262,8 @@ func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQ
 	// After a rollback, a different schema may reuse the same version number.
 	ends := done.Kind.Transaction != "" || done.Kind.Savepoint == "ROLLBACK"
 	if done.Kind.Needs == database.PrivilegeOwn || e.migrated && ends {
-		e.schema, e.migrated = nil, e.session.sql.Status() != database.TxIdle
+		e.schema = nil
+		e.migrated = e.session.sql.Status() != database.TxIdle
 	}
 	return done, err
 }

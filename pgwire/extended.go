@@ -33,13 +33,15 @@ func tooMany(what string) error {
 // parse answers Parse.
 func (s *session) parse(ctx context.Context, m *pgproto3.Parse) error {
 	stmt, err := s.statementOf(ctx, m)
-	if err == nil {
-		err = s.prepare(ctx, m.Name, stmt)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		s.send(&pgproto3.ParseComplete{})
+	if err := s.prepare(ctx, m.Name, stmt); err != nil {
+		return err
 	}
-	return err
+
+	s.send(&pgproto3.ParseComplete{})
+	return nil
 }
 
 // statementOf returns the statement of a Parse, not yet prepared.
@@ -71,15 +73,18 @@ func (s *session) prepare(ctx context.Context, name string, stmt *statement) (er
 		return pgsql.Errorf("42P05", "prepared statement %q already exists", name)
 	}
 
-	if stmt, err = s.expand(stmt); err == nil && !stmt.isCommand() {
-		if err = s.executorFor(ctx).prepare(stmt); err == nil {
-			stmt.narrow(name != "")
+	if stmt, err = s.expand(stmt); err != nil {
+		return err
+	}
+	if !stmt.isCommand() {
+		if err := s.executorFor(ctx).prepare(stmt); err != nil {
+			return err
 		}
+		stmt.narrow(name != "")
 	}
-	if err == nil {
-		s.statements[name] = stmt
-	}
-	return err
+
+	s.statements[name] = stmt
+	return nil
 }
 
 func (s *session) statement(name string) (*statement, error) {
@@ -107,10 +112,12 @@ func (s *session) bind(m *pgproto3.Bind) error {
 	}
 
 	p, err := s.newPortal(stmt, m)
-	if err == nil {
-		s.openPortal(m.DestinationPortal, p)
+	if err != nil {
+		return err
 	}
-	return err
+
+	s.openPortal(m.DestinationPortal, p)
+	return nil
 }
 
 func (s *session) newPortal(stmt *statement, m *pgproto3.Bind) (p *portal, err error) {
@@ -152,12 +159,11 @@ func (s *session) describe(ctx context.Context, m *pgproto3.Describe) error {
 	}
 
 	stmt, err := s.statement(m.Name)
-	if err == nil && stmt.isCommand() {
-		stmt.columns = s.columns(stmt)
-	}
-
 	if err != nil {
 		return err
+	}
+	if stmt.isCommand() {
+		stmt.columns = s.columns(stmt)
 	}
 
 	oids := make([]uint32, len(stmt.params))
@@ -224,12 +230,16 @@ func (s *session) execute(ctx context.Context, m *pgproto3.Execute, next pgproto
 		p.columns = out.columns
 	}
 
-	if err == nil && p.suspended() {
+	if err != nil {
+		return err
+	}
+
+	if p.suspended() {
 		s.send(&pgproto3.PortalSuspended{})
-	} else if err == nil {
+	} else {
 		s.complete(p.tag)
 	}
-	return err
+	return nil
 }
 
 func (p *portal) suspended() bool { return p.rows != nil && p.rows.rows > 0 }

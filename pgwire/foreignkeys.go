@@ -92,7 +92,8 @@ func (e *executor) applyForeignKeys() error {
 		err = e.do("PRAGMA foreign_keys=ON")
 	}
 
-	e.keys.off, e.keys.applied = off, err == nil
+	e.keys.off = off
+	e.keys.applied = err == nil
 	return err
 }
 

@@ -173,7 +173,8 @@ func (s *session) sendNotification(row builtin.Args) error {
 	content := [2]string{row.Text(1), row.Text(2)}
 	if l.sent[content] {
 		return nil
-	} else if len(l.sent) < maxRemembered {
+	}
+	if len(l.sent) < maxRemembered {
 		l.sent[content] = true
 	}
 

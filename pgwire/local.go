@@ -84,7 +84,8 @@ func (l *local) Describe(ctx context.Context, sql string) (d storage.SQLDescript
 	case err != nil, stmt.Verb == "":
 		d.Empty = err == nil
 	case stmt.isCommand():
-		d.Kind.ReadOnly, d.Columns = stmt.Verb == "SHOW", localColumns(l.session.columns(stmt))
+		d.Kind.ReadOnly = stmt.Verb == "SHOW"
+		d.Columns = localColumns(l.session.columns(stmt))
 	default:
 		var t *translation
 		if t, d, err = l.session.executorFor(ctx).describe(stmt); err != nil {
@@ -124,7 +125,9 @@ func (l *local) Run(
 	}
 
 	l.session.cleanUpTransaction()
-	out.Text, out.Warning, l.warnings = in.SQL[:len(in.SQL)-len(rest)], strings.Join(l.warnings, "; "), nil
+	out.Text = in.SQL[:len(in.SQL)-len(rest)]
+	out.Warning = strings.Join(l.warnings, "; ")
+	l.warnings = nil
 	return out, rest, localError(err, text)
 }
 
@@ -195,8 +198,11 @@ func (l *local) bind(
 		}
 	}
 
-	err = l.session.executorFor(ctx).prepare(stmt)
-	for i := 0; err == nil && i < len(args); i++ {
+	if err := l.session.executorFor(ctx).prepare(stmt); err != nil {
+		return args, err
+	}
+
+	for i := range args {
 		switch v := args[i].(type) {
 		case nil, []byte:
 		case float64:
@@ -204,8 +210,11 @@ func (l *local) bind(
 		default:
 			args[i], err = l.session.decodeParam(fmt.Append([]byte{}, v), stmt.params[i], formatText)
 		}
+		if err != nil {
+			return args, err
+		}
 	}
-	return args, err
+	return args, nil
 }
 
 // localError returns an error with its offset in bytes of the client's text.
@@ -349,7 +358,8 @@ func localColumns(columns []bind.Column) (converted []storage.SQLColumn) {
 }
 
 func (r *localRows) begin(columns []bind.Column) error {
-	r.columns, r.values = columns, make([]storage.SQLValue, len(columns))
+	r.columns = columns
+	r.values = make([]storage.SQLValue, len(columns))
 	return r.to.Columns(localColumns(columns))
 }
 

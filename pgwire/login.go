@@ -252,7 +252,8 @@ func (s *session) open() error {
 	}
 
 	if s.database == mailview.PostgreSQLDatabase {
-		s.alias, s.database = s.database, storage.MailDatabase
+		s.alias = s.database
+		s.database = storage.MailDatabase
 		s.settings[mailview.DialectSetting] = string(pgsql.PostgreSQL)
 	}
 

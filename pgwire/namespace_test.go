@@ -83,7 +83,7 @@ func TestSchemaOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	f := newFixtureIn(t, "postgresql")
 	store := &storeAtLevel{Store: f.store}
-	f.server.cfg.Databases = store
+	f.server.levels = store
 	c := f.open("")
 	store.level.Store(namespace.Level - 1)
 

@@ -9,6 +9,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // triggerVerbs are the keywords that may follow a semicolon inside CREATE TRIGGER.
@@ -18,7 +19,8 @@ var triggerVerbs = syntax.NewKeywords("SELECT VALUES WITH INSERT REPLACE UPDATE 
 func (s *session) simpleQuery(ctx context.Context, sql string) error {
 	first := s.partialTrigger == ""
 	stray := !first && syntax.Verb(sql) != "" && !triggerVerbs.Has(syntax.Verb(sql))
-	sql, s.partialTrigger = s.partialTrigger+sql, ""
+	sql = s.partialTrigger + sql
+	s.partialTrigger = ""
 	stmt, rest := s.nextStatement(sql)
 
 	switch open := stmt.Open && !s.databaseIsPostgreSQL(); {
@@ -34,7 +36,7 @@ func (s *session) simpleQuery(ctx context.Context, sql string) error {
 	case stmt.Verb == "":
 		s.send(&pgproto3.EmptyQueryResponse{})
 		return nil
-	case s.databaseIsPostgreSQL() || !s.hasStatement(rest) || s.sql.Status() != 'I' || !oneTransaction(sql):
+	case s.databaseIsPostgreSQL() || !s.hasStatement(rest) || s.sql.Status() != database.TxIdle || !oneTransaction(sql):
 		return s.runScript(ctx, sql, stmt)
 	}
 
@@ -62,6 +64,7 @@ func (s *session) runScript(ctx context.Context, sql string, stmt *statement) er
 	for at := 0; ; {
 		rest := sql[at+len(stmt.Source):]
 		more := s.hasStatement(rest)
+
 		s.cleanUpTransaction()
 		if more && s.mayBegin(stmt) {
 			if err := s.beginImplicit(ctx); err != nil {
@@ -71,12 +74,14 @@ func (s *session) runScript(ctx context.Context, sql string, stmt *statement) er
 		if more {
 			s.executorFor(ctx).lookAtScript(stmt, rest)
 		}
+
 		tag, err := s.run(ctx, stmt, nil, &stream{session: s})
 		if err != nil {
 			return mapOffset(err, func(offset int) int {
 				return offset + utf8.RuneCountInString(sql[:at])
 			})
 		}
+
 		s.complete(tag)
 		if !more {
 			return nil
@@ -99,7 +104,7 @@ func (s *session) run(ctx context.Context, stmt *statement, args []storage.SQLVa
 	}
 
 	if begins := stmt.Verb == "BEGIN" || stmt.Verb == "START"; begins && s.databaseIsPostgreSQL() && !s.block.implicit &&
-		s.sql.Status() == 'T' {
+		s.sql.Status() == database.TxOpen {
 		s.notice("25001", "there is already a transaction in progress")
 		_, err := s.controlBlock(stmt)
 		return "BEGIN", err

@@ -24,7 +24,8 @@ func (s *session) setAccess(modes []syntax.Token, this bool) error {
 	for _, mode := range modes {
 		if mode.Is("ONLY") {
 			return s.configure(name, "on", this)
-		} else if mode.Is("WRITE") {
+		}
+		if mode.Is("WRITE") {
 			return s.configure(name, "off", this)
 		}
 	}
@@ -50,7 +51,8 @@ func (e *executor) checkAccess(stmt *statement) error {
 	if refusal == nil || transactionVerbs.Has(stmt.Verb) || stmt.System || stmt.readOnly ||
 		stmt.Verb == "SELECT" && !stmt.schema.IsPostgreSQL() { // only there do functions write
 		return nil
-	} else if stmt.definition() != nil {
+	}
+	if stmt.definition() != nil {
 		return refusal
 	}
 

@@ -39,7 +39,8 @@ func (e *executor) interpret(f func(*plpgsql.Interpreter) error) error {
 
 	p := &procedure{e: e, ownsTransaction: e.session.sql.Status() == database.TxIdle}
 	p.extend()
-	p.interpreter, e.procedure = plpgsql.New(p), p
+	p.interpreter = plpgsql.New(p)
+	e.procedure = p
 	defer func(ctx context.Context) { e.procedure, e.ctx = nil, ctx }(e.ctx)
 
 	e.ctx = mailview.Without(e.ctx)
@@ -136,7 +137,9 @@ func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error
 	stmt, ok := in.Prepared.(*statement)
 	if !ok {
 		stmt = p.e.session.newStatement(in.Text)
-		stmt.declaredParams, stmt.params, in.Prepared = in.Params, in.Params, stmt
+		stmt.declaredParams = in.Params
+		stmt.params = in.Params
+		in.Prepared = stmt
 	}
 	if !strings.Contains(in.Text, "$") {
 		args = nil

@@ -80,6 +80,10 @@ type Server struct {
 	heldBytes sync.Map // for each account's ID, an *atomic.Int64 with the bytes of unfetched rows
 	lastSweep sync.Map // when each database was last searched for abandoned temporary objects
 
+	// The optional parts of cfg.Databases, each nil if it lacks the methods.
+	leases leaseStore
+	levels leveledStore
+
 	notifications notifications
 	partsFrom     int64 // bytes from which a table may be changed in parts; only tests change it
 
@@ -114,6 +118,8 @@ func New(cfg Config) *Server {
 
 	srv := &Server{cfg: cfg, started: time.Now(), sessions: map[uint32]*session{},
 		users: map[string]int{}, partsFrom: storage.DefaultSQLLimits().EffectBytes}
+	srv.leases, _ = cfg.Databases.(leaseStore)
+	srv.levels, _ = cfg.Databases.(leveledStore)
 	srv.notifications.listeners = map[string]map[*session]bool{}
 	srv.notifications.pruning = map[string]bool{}
 	srv.lastPID = mathrand.Uint32N(1 << 30) // a listener knows its own notifications by their process ID

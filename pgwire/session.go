@@ -17,6 +17,7 @@ import (
 	"trivet/auth"
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // session is one client's connection. One goroutine runs it, and owns the fields above mu.
@@ -158,10 +159,11 @@ func (s *session) handleNextMessage() error {
 	}
 
 	if s.skipping {
-		if _, sync := message.(*pgproto3.Sync); !sync {
-			if _, end := message.(*pgproto3.Terminate); end {
-				return errSessionEnded
-			}
+		switch message.(type) {
+		case *pgproto3.Sync: // ends the skipping
+		case *pgproto3.Terminate:
+			return errSessionEnded
+		default:
 			return nil
 		}
 	}
@@ -259,7 +261,8 @@ func (s *session) markBusy() (ctx context.Context, leaving string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	s.idle, s.midway = false, true
+	s.idle = false
+	s.midway = true
 	if s.ctx == nil || s.ctx.Err() != nil {
 		s.ctx, s.cancel = context.WithCancel(context.Background())
 	}
@@ -366,7 +369,7 @@ func (s *session) closeOnFailure(err error) error {
 
 // cleanUpTransaction releases a finished transaction's cursors, advisory locks and local settings.
 func (s *session) cleanUpTransaction() {
-	if s.sql.Status() != 'I' {
+	if s.sql.Status() != database.TxIdle {
 		return
 	}
 

@@ -15,6 +15,7 @@ import (
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // reset runs RESET name or RESET ALL.
@@ -30,7 +31,8 @@ func (s *session) reset(tokens []syntax.Token) error {
 		return name == named || all && !(s.databaseIsPostgreSQL() && keptByResetAll.Has(name))
 	}
 
-	s.settings, s.outerSettings = s.withDefault(s.settings, selected), s.withDefault(s.outerSettings, selected)
+	s.settings = s.withDefault(s.settings, selected)
+	s.outerSettings = s.withDefault(s.outerSettings, selected)
 	s.settingsChanged = true
 	return nil
 }
@@ -108,7 +110,10 @@ func (s *session) show(ctx context.Context, tokens []syntax.Token, out *stream) 
 		if err != nil {
 			return err
 		}
-		value = map[bool]string{true: "snapshot", false: "serializable"}[on]
+		value = "serializable"
+		if on {
+			value = "snapshot"
+		}
 		ok = true
 	}
 
@@ -124,11 +129,15 @@ func (s *session) show(ctx context.Context, tokens []syntax.Token, out *stream) 
 		return pgsql.Errorf("42704", "unrecognized configuration parameter %q", name)
 	}
 
-	err := out.begin(columns)
-	for i := 0; err == nil && i < len(rows); i++ {
-		err = out.row(rows[i])
+	if err := out.begin(columns); err != nil {
+		return err
 	}
-	return err
+	for _, row := range rows {
+		if err := out.row(row); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // set runs SET name = value. Settings without an effect here are accepted too, because clients set
@@ -192,7 +201,7 @@ func (s *session) configure(name, value string, local bool) (err error) {
 	}
 
 	if key == "trivet.consistency" {
-		if s.sql.Status() != 'I' {
+		if s.sql.Status() != database.TxIdle {
 			return &storage.SQLError{State: "25001", Message: "the consistency cannot be changed in a transaction"}
 		}
 
@@ -212,7 +221,7 @@ func (s *session) configure(name, value string, local bool) (err error) {
 	}
 
 	if local {
-		if s.sql.Status() == 'I' {
+		if s.sql.Status() == database.TxIdle {
 			s.notice("25P01", "SET LOCAL can only be used in transaction blocks")
 			return nil
 		}

@@ -16,6 +16,7 @@ import (
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // This file has what is particular to the settings of a postgresql database. A session never
@@ -120,9 +121,11 @@ func (s *session) validateSetting(name, value string) (string, error) {
 
 	if name == "trivet.dialect" {
 		return value, s.checkDialect(value)
-	} else if s.databaseIsPostgreSQL() {
+	}
+	if s.databaseIsPostgreSQL() {
 		return pgsetting.Check(name, value, s.user)
-	} else if name == "intervalstyle" {
+	}
+	if name == "intervalstyle" {
 		value = strings.ToLower(value)
 	}
 	return value, s.checkIgnored(name, value)
@@ -155,7 +158,7 @@ func (s *session) applySettings(r *sqlfunc.Report) error {
 	}
 
 	for _, c := range r.Settings {
-		if c.Local && s.sql.Status() == 'I' { // its transaction has ended with the statement
+		if c.Local && s.sql.Status() == database.TxIdle { // its transaction has ended with the statement
 			if _, set := s.settings[c.Name]; set || !pgsetting.Custom(c.Name) {
 				continue
 			}

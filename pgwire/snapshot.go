@@ -21,8 +21,7 @@ type leveledStore interface{ Level() int }
 var _ leveledStore = (*storage.Store)(nil)
 
 func (srv *Server) hasLevel(level int) bool {
-	store, ok := srv.cfg.Databases.(leveledStore)
-	return ok && store.Level() >= level
+	return srv.levels != nil && srv.levels.Level() >= level
 }
 
 // declaresSnapshots reports whether REPEATABLE READ is snapshot isolation in the database.

@@ -301,7 +301,9 @@ func (e *executor) prepare(stmt *statement) error {
 		return toCharOffset(err, stmt.Source)
 	}
 
-	stmt.translation, stmt.prepared, stmt.shape = t, true, t.shapeOf(d.Columns)
+	stmt.translation = t
+	stmt.prepared = true
+	stmt.shape = t.shapeOf(d.Columns)
 	stmt.params = make([]types.Type, max(len(stmt.declaredParams), len(t.Params), d.Parameters))
 	copy(stmt.params, stmt.declaredParams)
 	copy(stmt.params, t.Params)

@@ -14,7 +14,7 @@ func TestNewFormsInDefinitionsWaitForAllNodes(t *testing.T) {
 	t.Parallel()
 	f := newFixtureIn(t, "postgresql")
 	store := &storeAtLevel{Store: f.store}
-	f.server.cfg.Databases = store
+	f.server.levels = store
 	c := f.open("")
 	f.must(c.Exec(t.Context(), "CREATE TYPE e AS ENUM ('b', 'a'); CREATE TABLE t (n int, doc jsonb, es e[])"))
 
@@ -65,7 +65,7 @@ func TestImportsWaitForAllNodes(t *testing.T) {
 	to := newFixtureIn(t, "postgresql")
 	store := &storeAtLevel{Store: to.store}
 	store.level.Store(11)
-	to.server.cfg.Databases = store
+	to.server.levels = store
 
 	source, target := from.open(""), to.open("")
 	for sql, waits := range map[string]bool{

@@ -36,8 +36,8 @@ const cleanupTime = 30 * time.Second
 
 // leasePrefix takes the lease on a prefix. release is nil if another session has it.
 func (e *executor) leasePrefix(prefix string) (release func(), err error) {
-	store, ok := e.session.server.cfg.Databases.(leaseStore)
-	if !ok || e.session.database == storage.MailDatabase {
+	store := e.session.server.leases
+	if store == nil || e.session.database == storage.MailDatabase {
 		return nil, pgsql.Unsupported("a temporary table in this database", "use another")
 	}
 
@@ -46,7 +46,8 @@ func (e *executor) leasePrefix(prefix string) (release func(), err error) {
 		"sql/"+e.session.database+"/"+prefix, "a session", leaseLife)
 	if storage.KindOf(err) == storage.KindExists {
 		return nil, nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
 	return e.session.renewLease(store, lease, asked), nil
@@ -62,7 +63,9 @@ func (e *executor) temporaryPrefix() (prefix string, err error) {
 		if t.release, err = e.leasePrefix(prefix); err != nil {
 			return "", err
 		}
-		t.prefix, e.tx.context.Temporary, e.schema = prefix, prefix, nil
+		t.prefix = prefix
+		e.tx.context.Temporary = prefix
+		e.schema = nil
 	}
 	return e.temporary.prefix, nil
 }
@@ -130,11 +133,17 @@ func (e *executor) endTemporary() error {
 	}
 
 	tables, err := current.Objects("type = 'table' AND name GLOB ? AND instr(sql, 'OnCommit') ORDER BY rowid DESC", t.prefix+"*")
+	if err != nil {
+		return err
+	}
+
 	ends := map[string]bool{}
-	for i := 0; err == nil && i < len(tables); i++ {
+	for i := range tables {
 		switch table := current.Describe(tables[i]); table.OnCommit {
 		case "DELETE":
-			err = e.do("DELETE FROM " + syntax.QuoteName(table.Name))
+			if err := e.do("DELETE FROM " + syntax.QuoteName(table.Name)); err != nil {
+				return err
+			}
 		case "DROP":
 			ends[table.Name] = true
 			for _, c := range table.Columns {
@@ -145,7 +154,7 @@ func (e *executor) endTemporary() error {
 		}
 	}
 
-	if err == nil && (t.copies || len(ends) > 0) {
+	if t.copies || len(ends) > 0 {
 		err = e.dropOwned(t.prefix, func(o schema.Object) bool { return ends[o.Name] || altertable.IsCopy(o.Name) })
 		t.copies = t.copies && err != nil
 	}
@@ -168,13 +177,20 @@ func (e *executor) dropAbandoned() error {
 	rows, err := e.session.sql.Inspect(e.ctx, storage.SQLStatement{Args: []any{schema.TemporaryPrefix},
 		SQL: `SELECT DISTINCT substr(name, 1, length(?1) + instr(substr(name, length(?1) + 1), '_'))
 			FROM sqlite_schema WHERE name GLOB ?1 || '????????????_*'`})
-	for i := 0; err == nil && i < len(rows); i++ {
+	if err != nil {
+		return err
+	}
+
+	for i := range rows {
 		var release func()
 		prefix, _ := rows[i][0].(string)
 		if release, err = e.leasePrefix(prefix); release != nil {
 			err = e.dropOwned(prefix, anyObject)
 			release()
 		}
+		if err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }

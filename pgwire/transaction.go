@@ -29,8 +29,10 @@ type transaction struct {
 // inTransaction adds the state of the session and its transaction to a statement.
 func (e *executor) inTransaction(in storage.SQLStatement) storage.SQLStatement {
 	c := &e.tx.context
-	c.Received, c.Settings = time.Now().UnixMicro(), e.session.shownSettings()
-	if e.tx.started = e.session.sql.Status() != database.TxIdle; !e.tx.started {
+	c.Received = time.Now().UnixMicro()
+	c.Settings = e.session.shownSettings()
+	e.tx.started = e.session.sql.Status() != database.TxIdle
+	if !e.tx.started {
 		c.Began = c.Received
 		e.tx.chosen = false
 		e.tx.snapshot = false

@@ -11,6 +11,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
+	"trivet/storage/database"
 )
 
 // isCommand reports whether the session runs the statement itself, in [session.runCommand].
@@ -97,7 +98,7 @@ func (s *session) discard(ctx context.Context, tokens []syntax.Token) (tag strin
 	s.listener.channels = nil
 	s.executor.unlock(true, false)
 
-	if s.sql.Status() == 'I' {
+	if s.sql.Status() == database.TxIdle {
 		s.executor.keys = foreignKeys{}
 	}
 	return "DISCARD ALL", s.executorFor(ctx).discardState(tokens[0])
@@ -110,7 +111,8 @@ const nowaitTimeout = 500 * time.Millisecond
 func (s *session) lockTimeout(nowait bool) time.Duration {
 	if nowait && s.executor.locksRows() {
 		return time.Nanosecond // row locks are known without asking
-	} else if nowait {
+	}
+	if nowait {
 		return nowaitTimeout
 	}
 

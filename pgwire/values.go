@@ -195,7 +195,8 @@ func appendArray(into []byte, v storage.SQLValue, element types.Type) ([]byte, b
 	})
 	if err != nil {
 		return nil, false
-	} else if count == 0 {
+	}
+	if count == 0 {
 		clear(into[start : start+8])
 		return into[:start+12], true
 	}
@@ -315,7 +316,8 @@ func decodeArray(data []byte, t types.Type) (storage.SQLValue, error) {
 		field, rest, ok := cutField(data)
 		if !ok {
 			return nil, malformed(t)
-		} else if len(list) == types.MaxElements {
+		}
+		if len(list) == types.MaxElements {
 			return nil, types.ErrTooManyElements
 		}
 

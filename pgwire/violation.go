@@ -32,7 +32,8 @@ func (v *constraintError) reword(kind string, stmt *statement) {
 	}
 
 	v.namespace, _ = namespace.Split(v.table)
-	v.table, v.constraint = schema.Visible(v.table), schema.Visible(partition.OwnName(v.constraint))
+	v.table = schema.Visible(v.table)
+	v.constraint = schema.Visible(partition.OwnName(v.constraint))
 	switch {
 	case kind == "UNIQUE" && (stmt.Verb == "CREATE" || stmt.Verb == "ALTER"):
 		v.message = fmt.Sprintf(`could not create unique index: table "%s" has duplicate keys`, v.table)
@@ -84,7 +85,8 @@ func (e *executor) brokenReference(err error, stmt *statement, args []storage.SQ
 	// A failed transaction has lost its own rows, so keys that refer to those seem to be violated too.
 	if len(found) == 1 || len(found) > 1 && e.session.sql.Status() != database.TxFailed {
 		return found[0]
-	} else if len(suspects) == 1 && routine.Triggers(stmt.Tables[0]) == nil && !suspects[0].cascades(stmt) {
+	}
+	if len(suspects) == 1 && routine.Triggers(stmt.Tables[0]) == nil && !suspects[0].cascades(stmt) {
 		return suspects[0].violation(err, nil)
 	}
 	return &constraintError{error: err, message: "a changed row violates foreign key constraints"}

@@ -20,10 +20,10 @@ type leasingHost interface {
 }
 
 func (d *Database) leases(key string) (map[string]string, error) {
-	if l, ok := d.host.(leasingHost); ok {
-		return l.Leases(key)
+	if d.leasing == nil {
+		return nil, nil
 	}
-	return nil, nil
+	return d.leasing.Leases(key)
 }
 
 // leaseConflict is the error of a statement that needs an advisory lock on which another session has

@@ -191,7 +191,8 @@ func (a *authorizer) allow(action int32, first, second, schema string) *Error {
 		a.seen.Transaction = first
 		return nil
 	case lib.SQLITE_SAVEPOINT:
-		a.seen.Savepoint, a.seen.savepointName = first, second
+		a.seen.Savepoint = first
+		a.seen.savepointName = second
 		return nil
 	case lib.SQLITE_PRAGMA:
 		return a.pragma(strings.ToLower(first), second)

@@ -19,10 +19,12 @@ func (wr *writer) attempt(batch []*job) ([]*job, error) {
 	if err != nil {
 		return batch, err
 	}
+
 	version, err := committed.Wait()
 	if err != nil {
 		return batch, err
 	}
+
 	for _, j := range batch {
 		for i := range j.result.Outcomes {
 			j.result.Outcomes[i].Version = version
@@ -90,7 +92,8 @@ again:
 
 			if len(batch) == 1 {
 				return batch, nil
-			} else if i > 0 && StateOf(j.err) == StateTooLong {
+			}
+			if i > 0 && StateOf(j.err) == StateTooLong {
 				return batch, j.err // the others may have used up the limit
 			}
 
@@ -217,7 +220,8 @@ func (j *job) run(w *workspace) {
 		w.set.Commit()
 	}
 
-	j.err, j.failed = err, err != nil
+	j.err = err
+	j.failed = err != nil
 	w.successStreak++
 	if j.failed {
 		w.successStreak = 0
@@ -253,9 +257,11 @@ func (w *workspace) runUnlessLocked(j *job, i int, run func() error) error {
 	if w.writer.locks.Empty() {
 		defer w.rows.Forget()
 		return run()
-	} else if j.isVacuum() { // VACUUM may change rowids
+	}
+	if j.isVacuum() { // VACUUM may change rowids
 		return errContended
 	}
+
 	describe, err := w.trackChange(j.Statements[i], j.Privilege)
 	if err != nil {
 		return clientError(j.ctx, err)

@@ -83,6 +83,12 @@ type Database struct {
 	path   string
 	host   Host
 
+	// The optional parts of host, each nil if it lacks the methods. [Host] is released and cannot grow.
+	leasing    leasingHost
+	guarding   guardingHost
+	forwarding forwarder
+	uploading  uploader
+
 	tables []Table  // set instead of a file; see [Engine.Views]
 	views  []string // CREATE VIEW statements on those tables
 
@@ -120,8 +126,14 @@ const (
 func (e *Engine) Database(path string, host Host) *Database {
 	d := &Database{engine: e, path: path, host: host, jobs: make(chan *job, maxQueuedJobs),
 		readerSlots: make(chan struct{}, runtime.GOMAXPROCS(0))}
-	d.writer.d, d.writer.open = d, map[uint64]*sharedTx{}
+	d.writer.d = d
+	d.writer.open = map[uint64]*sharedTx{}
 	d.writer.counters.all = map[int64]*counter{}
+
+	d.leasing, _ = host.(leasingHost)
+	d.guarding, _ = host.(guardingHost)
+	d.forwarding, _ = host.(forwarder)
+	d.uploading, _ = host.(uploader)
 	return d
 }
 

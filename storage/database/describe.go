@@ -50,13 +50,15 @@ func (c *conn) describe(ctx context.Context, sql string, d *Description) error {
 		return clientError(ctx, err)
 	}
 
-	d.Rest, d.Schema = rest, c.schemaVersion()
+	d.Rest = rest
+	d.Schema = c.schemaVersion()
 	if d.Empty = st == nil; d.Empty {
 		return nil
 	}
 	defer st.free(kept)
 
-	d.Kind, d.Columns = st.info, st.describe()
+	d.Kind = st.info
+	d.Columns = st.describe()
 	d.Parameters, d.Named = st.parameters()
 	return nil
 }

@@ -202,6 +202,10 @@ func (t *sharedTx) catchUp(in Statement) error {
 
 // copyCommits copies what others have committed from the writer, which must be vacant. After an error
 // the transaction must be parked.
+//
+// A copied row whose hidden rowid is taken gets an alias. After DDL, copying fails if it would take over 100 ms
+// or longer than a move. It also fails where a copy could differ: for GIN indexes, AUTOINCREMENT, tables
+// without rowids, a new table of SQLite's own, foreign key actions, and views after the transaction's own ALTER.
 func (t *sharedTx) copyCommits(outdated bool) error {
 	own, newest := t.own, t.wr.w
 	most := min(int((t.parkCost()+graceTime)/rowTime), maxCopiedRows) // a move would cost about as much
@@ -228,7 +232,8 @@ var errConcurrentUpdate = fail(StateConflict, "begin the transaction again",
 func (t *sharedTx) takeSnapshot() error {
 	t.snapshot = true
 	if t.priority > 0 {
-		t.wr.favored, t.wr.favoredUntil = t, time.Now().Add(t.priority)
+		t.wr.favored = t
+		t.wr.favoredUntil = time.Now().Add(t.priority)
 	}
 
 	switch {

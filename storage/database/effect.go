@@ -51,8 +51,8 @@ type uploader interface {
 
 // uploader returns the host if it takes effects in parts now, and otherwise nil.
 func (d *Database) uploader() uploader {
-	if u, ok := d.host.(uploader); ok && u.Uploads() {
-		return u
+	if d.uploading != nil && d.uploading.Uploads() {
+		return d.uploading
 	}
 	return nil
 }

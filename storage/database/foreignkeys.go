@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 
+	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 )
 
@@ -64,7 +65,7 @@ func PrepareRebuild(statements []Statement) bool {
 func (w *workspace) suspendKeys(suspend bool) {
 	if w.keys.suspended != suspend {
 		w.keys.suspended = suspend
-		w.configure(lib.SQLITE_DBCONFIG_ENABLE_FKEY, map[bool]int32{false: 1}[suspend])
+		w.configure(lib.SQLITE_DBCONFIG_ENABLE_FKEY, libc.Bool32(!suspend))
 	}
 }
 
@@ -108,7 +109,8 @@ func (w *workspace) execute(ctx context.Context, st *stmt, sink Sink, most int64
 	out, err := w.runGuarded(ctx, st, sink, most)
 	if err != nil && w.keys.mode >= keysOff && st.isFinalRename(err) {
 		return w.renameInPlace(ctx, st, sink)
-	} else if err == nil && st.info.Needs == PrivilegeOwn && w.inTransaction() {
+	}
+	if err == nil && st.info.Needs == PrivilegeOwn && w.inTransaction() {
 		err = w.flush()
 	} else if err == nil {
 		err = w.checkUnique(afterStatement)

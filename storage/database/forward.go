@@ -40,6 +40,7 @@ func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 	if len(jobs) == 1 && jobs[0].Step != nil {
 		return []Answer{d.serveSteps(ctx, jobs[0])}
 	}
+
 	queued := make([]*job, len(jobs))
 	memory := &Reservation{}
 	defer memory.Release()
@@ -62,6 +63,7 @@ func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 			queued[i].finish(err)
 		}
 	}
+
 	answers := make([]Answer, len(jobs))
 	for i, j := range queued {
 		<-j.done
@@ -78,8 +80,7 @@ type forwarder interface{ Forwards() bool }
 
 // mayForward reports whether a request to the leader is worth preparing.
 func (d *Database) mayForward() bool {
-	f, tells := d.host.(forwarder)
-	return !tells || f.Forwards()
+	return d.forwarding == nil || d.forwarding.Forwards()
 }
 
 // forward sends jobs to the leader, and returns those that must be executed locally.
@@ -87,6 +88,7 @@ func (d *Database) forward(batch []*job) (here []*job) {
 	if !d.mayForward() {
 		return batch
 	}
+
 	var remoteJobs []*job
 	for _, j := range batch {
 		if j.here || j.ctx.Err() != nil {
@@ -98,6 +100,7 @@ func (d *Database) forward(batch []*job) (here []*job) {
 	if len(remoteJobs) == 0 {
 		return batch
 	}
+
 	jobs := make([]Job, len(remoteJobs))
 	answered := make(chan struct{})
 	defer close(answered)
@@ -108,6 +111,7 @@ func (d *Database) forward(batch []*job) (here []*job) {
 		jobs[i].ID = remote.id
 		defer context.AfterFunc(j.ctx, func() { remote.cancelUntil(answered) })()
 	}
+
 	answers, asked, err := d.host.RunElsewhere(context.WithoutCancel(remoteJobs[0].ctx), jobs)
 	if !asked {
 		return batch
@@ -115,6 +119,7 @@ func (d *Database) forward(batch []*job) (here []*job) {
 	if err == nil && len(answers) != len(remoteJobs) {
 		err = fail(StateUnknown, "", "the leader returned %d results for %d jobs", len(answers), len(remoteJobs))
 	}
+
 	var misdirected []*job
 	for i, j := range remoteJobs {
 		switch {

@@ -32,11 +32,10 @@ type guardedShape struct {
 
 // loadGuards prepares the guards for a client's statement.
 func (w *workspace) loadGuards(kind StatementKind) (err error) {
-	host, ok := w.d.host.(guardingHost)
-	if !ok || kind.ReadOnly {
+	if w.d.guarding == nil || kind.ReadOnly {
 		return nil
 	}
-	if w.guards.tables, err = host.Guards(); err != nil {
+	if w.guards.tables, err = w.d.guarding.Guards(); err != nil {
 		return err
 	}
 

@@ -53,7 +53,8 @@ func (h *heap) grow(n int64) bool {
 		heapBudget.give(-more)
 	}
 
-	h.held, h.borrowed = held, h.borrowed+more
+	h.held = held
+	h.borrowed = h.borrowed + more
 	return true
 }
 

@@ -101,7 +101,8 @@ func openConn(path string, flags int32, vfs string) (*conn, error) {
 		return nil, err
 	}
 
-	c.handle, c.invocation.c = conns.Add(c), c
+	c.handle = conns.Add(c)
+	c.invocation.c = c
 	lib.Xsqlite3_progress_handler(tls, c.db, progressSteps, cptr.OfFunc(progress), c.handle)
 	lib.Xsqlite3_extended_result_codes(tls, c.db, 1)
 	lib.Xsqlite3_busy_timeout(tls, c.db, busyTimeout)
@@ -420,7 +421,7 @@ func (s *stmt) bind(i int, value Value) error {
 	case float64:
 		rc = lib.Xsqlite3_bind_double(s.c.tls, s.p, n, v)
 	case bool:
-		rc = lib.Xsqlite3_bind_int64(s.c.tls, s.p, n, map[bool]int64{true: 1}[v])
+		rc = lib.Xsqlite3_bind_int64(s.c.tls, s.p, n, libc.Bool64(v))
 	case string:
 		rc = s.bindBytes(n, unsafe.StringData(v), len(v), lib.Xsqlite3_bind_text)
 	case []byte:

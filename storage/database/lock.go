@@ -79,8 +79,10 @@ func (t *transaction) replay(ctx context.Context, w *workspace) bool {
 	if w.rebase() != nil || w.snap.version == t.w.snap.version || w.execInternal("BEGIN") != nil {
 		return false
 	}
+
 	ctx, cancel := w.d.withTimeout(ctx, MaxHold)
 	defer cancel()
+
 	w.setLastID(t.lastID)
 	job := t.asJob()
 	var outcomes []Outcome

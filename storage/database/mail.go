@@ -28,7 +28,8 @@ func (c *conn) prepareWithMail(sql string, flags uint32) (*stmt, string, error) 
 	st, rest, err := c.prepare(sql, flags)
 	if mailview.InDefinition(err) {
 		return nil, "", Translated(mailview.ErrStored)
-	} else if c.mailView == nil || mailview.Missing(err) == "" {
+	}
+	if c.mailView == nil || mailview.Missing(err) == "" {
 		return st, rest, err
 	}
 
@@ -48,7 +49,9 @@ func (c *conn) prepareWithMail(sql string, flags uint32) (*stmt, string, error) 
 		return nil, "", err
 	}
 
-	st.mail, m.reader, c.authorizer.volatile = m, st, true
+	st.mail = m
+	m.reader = st
+	c.authorizer.volatile = true
 	return st, rest, nil
 }
 

@@ -38,12 +38,18 @@ func newModule(create uintptr) uintptr {
 	pointer := libc.Xcalloc(libc.NewTLS(), 1, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_module{})))
 	module := cptr.At[lib.Tsqlite3_module](pointer)
 	module.FiVersion = 1
-	module.FxCreate, module.FxConnect = create, cptr.OfFunc(connectTable)
-	module.FxDisconnect, module.FxDestroy = cptr.OfFunc(disconnectTable), cptr.OfFunc(disconnectTable)
+	module.FxCreate = create
+	module.FxConnect = cptr.OfFunc(connectTable)
+	module.FxDisconnect = cptr.OfFunc(disconnectTable)
+	module.FxDestroy = cptr.OfFunc(disconnectTable)
 	module.FxBestIndex = cptr.OfFunc(bestIndex)
-	module.FxOpen, module.FxClose = cptr.OfFunc(openScan), cptr.OfFunc(closeScan)
-	module.FxFilter, module.FxNext, module.FxEof = cptr.OfFunc(filterScan), cptr.OfFunc(nextOfScan), cptr.OfFunc(endOfScan)
-	module.FxColumn, module.FxRowid = cptr.OfFunc(columnOfScan), cptr.OfFunc(rowidOfScan)
+	module.FxOpen = cptr.OfFunc(openScan)
+	module.FxClose = cptr.OfFunc(closeScan)
+	module.FxFilter = cptr.OfFunc(filterScan)
+	module.FxNext = cptr.OfFunc(nextOfScan)
+	module.FxEof = cptr.OfFunc(endOfScan)
+	module.FxColumn = cptr.OfFunc(columnOfScan)
+	module.FxRowid = cptr.OfFunc(rowidOfScan)
 	return pointer
 }
 
@@ -358,7 +364,8 @@ func columnOfScan(tls *libc.TLS, cursor, result uintptr, column int32) int32 {
 	value, err := s.rows.Value(*cmp.Or(source, new(int(column))))
 	if err != nil {
 		return s.at.set.failed(err)
-	} else if text, ok := value.(string); ok && source != nil {
+	}
+	if text, ok := value.(string); ok && source != nil {
 		value = strings.ToLower(text)
 	}
 	return cvalue.SetResult(tls, result, value)

@@ -87,7 +87,9 @@ func (s *stmt) step() (row bool, err error) {
 	n.current = outer
 	if r := s.c.invocation.report; err != nil && outer == nil && r != nil && r.Notices != nil {
 		noticed := *asError(s.c.context(), err)
-		noticed.Report, r.Notices, err = &sqlfunc.Report{Notices: r.Notices}, nil, &noticed
+		noticed.Report = &sqlfunc.Report{Notices: r.Notices}
+		r.Notices = nil
+		err = &noticed
 	}
 	return row, err
 }
@@ -134,6 +136,7 @@ func (v *invocation) Query(sql string, args []any, row func([]any) error) (int64
 		return 0, clientError(c.context(), err)
 	}
 	defer c.putBack(sql, st)
+
 	if st.info.Transaction != "" || st.info.Savepoint != "" {
 		return 0, fail("2D000", "", "a function cannot begin or end a transaction")
 	}
@@ -154,6 +157,7 @@ func (v *invocation) Query(sql string, args []any, row func([]any) error) (int64
 
 	st.refreshStatistics(true)
 	defer st.countSteps()
+
 	before := c.changes()
 	more, err := st.step()
 	if err == nil && st.width() > 0 {
@@ -164,6 +168,7 @@ func (v *invocation) Query(sql string, args []any, row func([]any) error) (int64
 			return nil
 		}), 0, &Outcome{})
 	}
+
 	c.observer.noteReads(st, err)
 	if err != nil || st.info.ReadOnly || c.changes() == before {
 		return 0, clientError(c.context(), err)

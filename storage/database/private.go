@@ -178,7 +178,9 @@ func (s *Session) runAppending(ctx context.Context, in Statement, sink Sink) (
 
 	if t.shared == nil {
 		t.shared = s.db.newStepClient(t.privilege, s.lastID, t.until)
-		t.shared.appending, t.begun, t.lastID = true, time.Now(), s.lastID
+		t.shared.appending = true
+		t.begun = time.Now()
+		t.lastID = s.lastID
 	}
 
 	r, err := t.shared.run(ctx, stepRun, in, sink)

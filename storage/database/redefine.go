@@ -78,7 +78,8 @@ func (w *workspace) findEdited(edits []schema.Edit) (rows []int64, changes bool,
 			}, e.Name)
 		if err != nil {
 			return nil, false, err
-		} else if !found {
+		}
+		if !found {
 			return nil, false, fail(StateUndefined, "", "relation %q does not exist", e.Name)
 		}
 	}
@@ -94,17 +95,23 @@ func (w *workspace) writeEdits(rows []int64, edits []schema.Edit) (err error) {
 		w.configure(lib.SQLITE_DBCONFIG_DEFENSIVE, 1)
 	}()
 
-	for i := 0; err == nil && i < len(edits); i++ {
-		e := edits[i]
+	for i, e := range edits {
 		err = w.exec("UPDATE sqlite_schema SET name = ?, tbl_name = ?, sql = nullif(?, '') "+
 			"WHERE rowid = ?", cmp.Or(e.NewName, e.Name), e.Table, e.SQL, rows[i])
-		if err == nil && e.NewName == e.Table { // the indexes of its keys are named after a table
+		if err != nil {
+			return err
+		}
+
+		if e.NewName == e.Table { // the indexes of its keys are named after a table
 			err = w.exec("UPDATE sqlite_schema SET tbl_name = ?2, name = 'sqlite_autoindex_' || ?2 || "+
 				"substr(name, length('sqlite_autoindex_' || ?1) + 1) WHERE tbl_name = ?1 AND sql IS NULL",
 				e.Name, e.NewName)
+			if err != nil {
+				return err
+			}
 		}
 	}
-	return err
+	return nil
 }
 
 // checkIndexes fails if a table's definition needs an index that does not exist. SQLite would

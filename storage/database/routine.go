@@ -33,7 +33,8 @@ type routineHost struct {
 func (v *invocation) Interpreter() *plpgsql.Interpreter {
 	h := &v.c.nesting.host
 	if h.c == nil {
-		h.c, h.interpreter = v.c, plpgsql.New(h)
+		h.c = v.c
+		h.interpreter = plpgsql.New(h)
 	}
 	return h.interpreter
 }

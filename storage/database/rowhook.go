@@ -111,7 +111,8 @@ func (c *conn) maintainsIndex() bool {
 
 // share makes the workspace the one of a writer.
 func (w *workspace) share(wr *writer) {
-	w.writer, w.rows = wr, writeset.NewConn(w)
+	w.writer = wr
+	w.rows = writeset.NewConn(w)
 	if wr.locking {
 		w.startRecording()
 	}
@@ -156,7 +157,10 @@ func (c *conn) Query(sql string, row func([]Value), args ...Value) error {
 	db.Fflags = db.Fflags&^enforcing | lib.SQLITE_IgnoreChecks
 	defer func() {
 		db.Fflags = db.Fflags&^lib.SQLITE_IgnoreChecks | enforced
-		db.FlastRowid, db.FnChange, *c.authorizer, c.cause = lastID, changes, authorizer, cause
+		db.FlastRowid = lastID
+		db.FnChange = changes
+		*c.authorizer = authorizer
+		c.cause = cause
 	}()
 
 	st, err := c.plainStatement(sql)

@@ -114,7 +114,8 @@ func (t *sharedTx) end(cause error) {
 	defer t.wr.mu.Unlock()
 
 	if t.cause == nil {
-		t.cause, t.wr.ended = cause, append(t.wr.ended, t)
+		t.cause = cause
+		t.wr.ended = append(t.wr.ended, t)
 		t.set.Abandon()
 		close(t.done)
 	}
@@ -295,6 +296,7 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 	if err := t.set.Begin(w.rows, ""); err != nil {
 		return out, clientError(ctx, w.explain(err))
 	}
+
 	w.attempt = t.wr.counters.attempts.Add(1)
 	t.set.Account = j.Statements[0].Account
 	before := w.changes()
@@ -313,9 +315,11 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 	}
 	if err != nil && w.inTransaction() {
 		return out, t.undo(ctx, w, j, err)
-	} else if err != nil {
+	}
+	if err != nil {
 		return out, err
 	}
+
 	t.changes += w.changes() - before
 	if replays {
 		t.replayTime += time.Since(began)
@@ -475,7 +479,8 @@ func (t *sharedTx) savepoint(w *workspace, kind StatementKind) (err error) {
 // commit commits the transaction once it has the locks of its deferred constraints, and returns when that
 // is replicated.
 func (t *sharedTx) commit(ctx context.Context, s *step) (r stepResult, err error) {
-	t.needsWriter, t.committing = true, true
+	t.needsWriter = true
+	t.committing = true
 	for began := time.Now(); ; {
 		expired, blocked := t.await(ctx, began, s.Patience)
 		if blocked {

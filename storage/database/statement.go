@@ -82,7 +82,9 @@ type Statement struct {
 
 // clone returns a copy that does not share memory which the caller may reuse.
 func (in Statement) clone() Statement {
-	in.Args, in.Named, in.Context = slices.Clone(in.Args), maps.Clone(in.Named), in.Context.Clone()
+	in.Args = slices.Clone(in.Args)
+	in.Named = maps.Clone(in.Named)
+	in.Context = in.Context.Clone()
 	for name, v := range in.Named {
 		in.Named[name] = cloneValue(v)
 	}
@@ -271,6 +273,7 @@ func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, er
 
 	s.refreshStatistics(false)
 	defer s.countSteps()
+
 	out := Outcome{Kind: s.info}
 	before := lib.Xsqlite3_total_changes64(s.c.tls, s.c.db)
 	s.c.running = ctx
@@ -280,6 +283,7 @@ func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, er
 	if s.info.checks && s.c.tableSet == 0 { // Trivet's virtual tables cache nothing
 		s.c.renewVirtual()
 	}
+
 	row, err := s.step()
 	if s.info.ReadOnly && !s.c.hasSchemaVersion(s.schema) { // the first step has checked the schema version
 		return out, errStale
@@ -287,11 +291,13 @@ func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, er
 	if err == nil && s.width() > 0 { // known only now, because the schema may have changed
 		err = s.rows(row, sink, mostBytes, &out)
 	}
+
 	s.c.observer.noteReads(s, err)
 	out.Report = s.c.invocation.report
 	if err != nil {
 		return out, clientError(ctx, err)
 	}
+
 	if !s.info.ReadOnly && lib.Xsqlite3_total_changes64(s.c.tls, s.c.db) != before {
 		out.Changed = lib.Xsqlite3_changes64(s.c.tls, s.c.db)
 	}

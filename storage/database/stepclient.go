@@ -106,7 +106,8 @@ func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) 
 		r, err = c.d.writer.step(ctx, &j, sink)
 	}
 
-	c.begun, c.open = true, r.Open
+	c.begun = true
+	c.open = r.Open
 	if !c.open && c.stopLease != nil {
 		c.stopLease()
 	}
@@ -226,7 +227,8 @@ func (c *stepClient) close() {
 func (d *Database) runAsTransaction(ctx context.Context, j Job, priority time.Duration) (result JobResult, err error) {
 	if j.Answers != nil {
 		return result, errSerialization
-	} else if (&job{Job: j}).isVacuum() {
+	}
+	if (&job{Job: j}).isVacuum() {
 		return result, errLockTimeout
 	}
 

@@ -27,6 +27,12 @@ const (
 // prepareTakeover reports whether the detached transaction is ready for [sharedTx.takeOver]. If it
 // cannot copy the others' commits, it tries once more on a new workspace, which it fills without the
 // turn. The writer must be vacant, and is so afterwards.
+//
+// Rows are copied under the same rowids, and sequences survive in the writer's counters. The new workspace is
+// needed if others have changed the schema, the header, a table without rowids, sqlite_sequence or
+// sqlite_stat1. It is also needed if one of their hidden rowids is not below all new ones of the transaction,
+// because notifications are read in that order. A transaction that itself changes sqlite_sequence or
+// sqlite_stat1 fails both tries, and so is restored twice.
 func (t *sharedTx) prepareTakeover() (ready bool, err error) {
 	if !t.committing || !t.set.Open() || t.parkCost() <= takeoverTime || !t.own.takesCopies() {
 		return false, nil
@@ -82,13 +88,18 @@ func (w *workspace) internalRows() (map[string][][]Value, error) {
 	tables := map[string][][]Value{}
 	err := w.Query("SELECT name FROM sqlite_schema WHERE type = 'table' AND name GLOB 'sqlite_*'",
 		func(row []Value) { tables[row[0].(string)] = nil })
+	if err != nil {
+		return tables, err
+	}
+
 	for name := range tables {
-		if err == nil {
-			err = w.Query("SELECT * FROM "+syntax.QuoteName(name)+" ORDER BY 1, 2",
-				func(row []Value) { tables[name] = append(tables[name], row) })
+		err := w.Query("SELECT * FROM "+syntax.QuoteName(name)+" ORDER BY 1, 2",
+			func(row []Value) { tables[name] = append(tables[name], row) })
+		if err != nil {
+			return tables, err
 		}
 	}
-	return tables, err
+	return tables, nil
 }
 
 // takeOver commits on the workspace of a transaction that includes all other commits, and makes that

@@ -155,7 +155,8 @@ func (s *Session) runInside(ctx context.Context, in Statement, sink Sink) (out O
 	}
 
 	if !t.started {
-		t.started, t.readCommitted = true, in.ReadCommitted
+		t.started = true
+		t.readCommitted = in.ReadCommitted
 	}
 
 	switch {

@@ -89,7 +89,9 @@ func (t *turnLock) Release(keeper *sharedTx, grace, slice time.Duration) {
 		keeper = nil
 	}
 
-	t.busy, t.keeper, t.until = false, keeper, now.Add(grace)
+	t.busy = false
+	t.keeper = keeper
+	t.until = now.Add(grace)
 	t.dispatch()
 }
 
