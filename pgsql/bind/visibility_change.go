@@ -73,7 +73,14 @@ func (b *binder) mustStream(c *change) bool {
 // call. A streamed change would run that once for each column.
 func (b *binder) sharesVolatileSubquery(a syntax.Assignment) bool {
 	_, isSubquery := a.X.(*syntax.Subquery)
-	return isSubquery && len(a.Columns) > 1 && b.callsIn(a.X) != nil
+	if !isSubquery || len(a.Columns) == 1 {
+		return false
+	}
+
+	// A view or a CTE may hide such a call.
+	isInside := func(token int) bool { return within(token, a.X) }
+	isView := func(s scan) bool { return isInside(s.token) && s.table.Kind == "view" }
+	return b.callsIn(a.X) != nil || slices.ContainsFunc(b.accesses.scans, isView) || slices.ContainsFunc(b.accesses.commonScans, isInside)
 }
 
 // lateTests returns the conjuncts of WHERE that must see the rows written so far. In a join there are none,
