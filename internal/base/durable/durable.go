@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 )
 
 // SyncFile syncs an open file or directory. It is a variable so that tests can see what is made durable.
@@ -20,12 +21,18 @@ func Sync(path string) error {
 }
 
 // Replace renames a file that is already synced to path. After a power cut, path has either its old content or
-// the new one, and once Replace has returned, the new one.
+// the new one, and once Replace has returned, the new one. A directory that nobody could sync, because it is
+// write-only or its file system has no such call, is no error.
 func Replace(synced, path string) error {
 	if err := os.Rename(synced, path); err != nil {
 		return err
 	}
-	return Sync(filepath.Dir(path))
+
+	err := Sync(filepath.Dir(path))
+	if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EINVAL) {
+		return nil
+	}
+	return err
 }
 
 // MkdirAll is like [os.MkdirAll] for private directories, and makes the new ones durable.
