@@ -32,6 +32,7 @@ func TestManualSearch(t *testing.T) {
 		"copying":                          "/docs#back-up /docs/howto/backup /docs/reference",
 		"everything first":                 "near /docs /docs#back-up",
 		"get":                              "/docs",
+		"everyt":                           "/docs#back-up",
 		"headings":                         "/docs/howto/backup",
 		`"heading* OR text:(`:              "near /docs/howto/backup",
 		"  ":                               "near",

@@ -109,6 +109,10 @@ func (x *Index) Search(question string, limit int) (hits []Hit, err error) {
 
 	terms := termsOf(question)
 	ranked, err := x.rank(terms)
+	if err == nil && ranked == nil && terms != nil { // the last word may be incomplete
+		terms[len(terms)-1] += "*"
+		ranked, err = x.rank(terms)
+	}
 	if err != nil {
 		return nil, err
 	}
