@@ -239,7 +239,10 @@ func (srv *Server) Shutdown(ctx context.Context) error {
 	for _, s := range srv.sessions {
 		s.askToEnd(whyStopping)
 		s.interrupt()
+
+		s.mu.Lock()
 		conn := s.conn
+		s.mu.Unlock()
 		defer time.AfterFunc(finalErrorTime, func() { conn.Close() }).Stop()
 	}
 	srv.mu.Unlock()
