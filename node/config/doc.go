@@ -3,4 +3,8 @@
 //
 // The package turns settings into listeners, limits, a logger and a resolver. It does not touch
 // replicated state.
+//
+// A new setting needs a field of [Settings], a line in [Settings.Keys], and any default in
+// [Default]; then run "make reference". limits.go passes limits on to the servers. If all nodes
+// should have the same value, add the key to inheritedKeys in node/cluster.
 package config

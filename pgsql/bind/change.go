@@ -254,7 +254,8 @@ func (b *binder) withElement(a syntax.Assignment, c *schema.Column, old string, 
 	return value{Type: c.Type.Unsized(), node: a.X}
 }
 
-// updatedKeys implements [Plan.Keys] for the rows whose keys an UPDATE changes.
+// updatedKeys implements [Plan.Keys]: it returns a query for the new values of the columns keys, in
+// the rows where an UPDATE changes them. pgwire uses it to find which foreign key was violated.
 func (b *binder) updatedKeys(n *syntax.Change, target *relation, keys []string) string {
 	values := make([]string, len(keys))
 	for i, key := range keys {

@@ -138,7 +138,8 @@ func (b *batch) savepoint(sql string) error {
 }
 
 // accept completes a successful command: it stores the answer under the request ID, and writes the
-// command's changes to the packs and databases.
+// command's changes to the packs and databases. If this node's copy of a database misses a change,
+// the command still counts, but the answer that is returned is errNotWritten.
 func (b *batch) accept(e Entry, h head, t *Tx, value any) ([]byte, error) {
 	b.addTopics(t.changed)
 	b.lastAccepted = e.Index

@@ -5,4 +5,6 @@
 // Package database executes statements, this package proposes their effects (changed pages), and
 // the engine writes them to the files. The package writes its own tables and the engine's list of
 // databases; the views read the tables of all parts.
+//
+// The views are declared in views*.go, and each column must be in docs/reference/mail-sql.md.
 package sql

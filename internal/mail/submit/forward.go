@@ -49,7 +49,8 @@ func (r *router) rewrittenSender(ctx context.Context, domain string) (envelope.P
 }
 
 // forwards returns the copies that pass another server's message on. An external address gets one,
-// however many recipients lead to it.
+// however many recipients lead to it, and none if toShared already sends to it. A user's message
+// needs no such copies: see queueRecipients.
 func (r *router) forwards(ctx context.Context, recipients []Recipient) (all []messageCopy, _ error) {
 	served := map[string]bool{}
 	for _, to := range recipients {

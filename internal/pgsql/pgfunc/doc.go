@@ -19,4 +19,7 @@
 //	type      not written by the caller: the name of T
 //
 // A client may call a body with any arguments, so each limits its own work.
+//
+// To add a function, put an entry in the list for its subject, such as texts in text.go. Mark a new
+// body with since and the unreleased feature level, because older nodes lack it.
 package pgfunc
