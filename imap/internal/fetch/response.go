@@ -150,7 +150,7 @@ func (s *Fetcher) fetchItem(f *Request, it *fetchItem, src *source) {
 		s.W.DateTime(src.item.SaveDate) // RFC 8514 section 4.2
 	case itemEmailID:
 		s.W.Raw(" (" + objectid.Email(src.item.MessageID) + ")")
-	case itemThreadID:
+	case itemThreadID: // mail from before feature level 8 keeps the id made from its first reference
 		s.W.Raw(" (" + src.item.Thread.ID + ")")
 	case itemPreview:
 		s.W.SP()

@@ -149,7 +149,7 @@ func (s *Searcher) returnOptions(c *command.Call, q *searching) {
 }
 
 // matching returns the messages that match. The view narrows what the index is asked about, and the
-// index narrows what is read.
+// index narrows what is read. The result is exact although the index lags, typically by 20 s.
 func (s *Searcher) matching(v *selection.View, q *searching) (result, error) {
 	program := q.program
 	found := result{numbers: program.candidates(v)}
