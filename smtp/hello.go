@@ -11,7 +11,7 @@ import (
 const maxHello = 255
 
 // hello records the client's name (RFC 5321 section 4.1.1.1). A false name is no reason to refuse
-// mail (section 4.1.4).
+// mail (section 4.1.4). Package spam/sender scores it instead, also if it is this server's own.
 func (c *connection) hello(verb string, arg []byte) ([]byte, *reply) {
 	if len(arg) == 0 && !c.session.isSubmission() {
 		return nil, errHello

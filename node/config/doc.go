@@ -5,6 +5,7 @@
 // replicated state.
 //
 // A new setting needs a field of [Settings], a line in [Settings.Keys], and any default in
-// [Default]; then run "make reference". limits.go passes limits on to the servers. If all nodes
-// should have the same value, add the key to inheritedKeys in node/cluster.
+// [Default]; then run "make reference". limits.go passes limits on to the servers. If a node that
+// joins should start with the same value, add the key to inheritedKeys in node/cluster. For a
+// setting that is replicated to the whole cluster, see package node/manifest instead.
 package config

@@ -58,6 +58,8 @@ func (b looseTyping) usesFunction(c invocation) bool {
 
 func (looseTyping) usesSetFunction(name string) bool { return !setFunctions.Has(name) }
 
+// usesClockWord reports whether a bare name is translated by package pgfunc, instead of being left
+// to SQLite.
 func (b looseTyping) usesClockWord(name string) bool {
 	return b.parsedAsPostgreSQL() && name == "current_timestamp"
 }

@@ -104,7 +104,8 @@ func (a *ages) note(index uint64, uptime time.Duration) (old uint64) {
 	return 0
 }
 
-// forgetRequests deletes the requests up to an index.
+// forgetRequests deletes the rows of the table request up to a log index, in batches. It keeps the
+// newest row.
 func (h *housekeeper) forgetRequests(ctx context.Context, through uint64) error {
 	for h.engine.Allows(kindForgetOld, 1) {
 		n := 0

@@ -4,6 +4,8 @@
 // The leader calls [Service.Deliver] for each hook that has work, each in its own goroutine. An event
 // leaves the replicated backlog only after its receiver has accepted it, so a new leader may repeat
 // events, but neither loses nor reorders them.
+//
+// Package node/automation has the operations, jobs and findings, and web/automation the pages.
 package webhook
 
 import (

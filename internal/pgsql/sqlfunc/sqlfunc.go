@@ -4,6 +4,11 @@
 // A statement may run on another node than its session, and more than once. So a function reads
 // the session's state from a [Context] that travels with the statement, and records its effects on
 // the session in a [Report] that returns with the result.
+//
+// A new function needs an entry in a group of [All], and a declaration in package pgfunc by which
+// the binder finds it; statement_timestamp is an example. Add it to sessionFunctions in package
+// pgddl too, so that it does not count as immutable. Set a new field of Context in pgwire's
+// executor.inTransaction.
 package sqlfunc
 
 import (
