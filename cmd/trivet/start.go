@@ -159,6 +159,7 @@ func (st *starter) settings(s config.Settings) (config.Settings, error) {
 	return s, s.Check()
 }
 
+// defaultClusterListener sets the cluster listener to address, unless listen already has one.
 func defaultClusterListener(listen config.ListenMap, address string) {
 	if listen[config.ListenCluster] == "" && address != "" {
 		listen[config.ListenCluster] = address

@@ -79,6 +79,7 @@ func (b *binder) pushConditions(where syntax.Node) {
 }
 
 // canPush reports whether a conjunct is tested before the calls of a fenced relation.
+// It refuses the statement if the test would have to precede the calls of a nested subquery.
 func (b *binder) canPush(n syntax.Node, r *relation) bool {
 	sql := b.Text(n)
 	isJoined := func(other *relation) bool {

@@ -98,6 +98,7 @@ func (b *binder) part(c *cte, n syntax.Node) *part {
 
 	p.sql = b.Text(n)
 	p.reads = slices.Clone(b.plan.Tables[from:])
+	// Binding a change lists its target once. Only a further mention counts as a read.
 	if i := slices.Index(p.reads, p.target); i >= 0 {
 		p.reads = slices.Delete(p.reads, i, i+1)
 	}

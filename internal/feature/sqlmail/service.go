@@ -1,5 +1,7 @@
 // Package sqlmail sends the rows of a database's mail_outbox and the requests of the mail API, and
 // stores received mail in mail_inbox, each exactly once. DESIGN.md explains how.
+//
+// Its feature.Part, with the operations and findings, is in node/dbmail.
 package sqlmail
 
 import (

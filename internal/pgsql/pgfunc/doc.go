@@ -22,4 +22,8 @@
 //
 // To add a function, put an entry in the list for its subject, such as texts in text.go. Mark a new
 // body with since and the unreleased feature level, because older nodes lack it.
+//
+// An aggregate goes in aggregate.go, and its name in the lists postgreSQLAggregates and aggregates
+// of package bind. An [Accumulator] must not grow, so an aggregate that needs all values collects
+// them in an array, as json_agg does. Those with WITHIN GROUP are in ordered.go.
 package pgfunc

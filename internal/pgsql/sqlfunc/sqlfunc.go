@@ -1,5 +1,5 @@
 // Package sqlfunc defines the SQL functions that depend on more than their arguments: on the
-// transaction's time, the session's settings or the database. Package builtin has the pure ones.
+// transaction's time, the session's settings or the database. A new pure one belongs in package pgfunc.
 //
 // A statement may run on another node than its session, and more than once. So a function reads
 // the session's state from a [Context] that travels with the statement, and records its effects on
