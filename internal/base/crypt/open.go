@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"math"
 	"os"
+	"path/filepath"
 
 	"trivet/internal/base/durable"
 )
@@ -137,7 +138,11 @@ func (k *Key) Replace(path string, content io.Reader) error {
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
-	return durable.Replace(f.Name(), path)
+
+	if err := os.Rename(f.Name(), path); err != nil {
+		return err
+	}
+	return durable.Sync(filepath.Dir(path)) // a node's own files need it, so no failure is excused
 }
 
 // SizeOf returns the length of the content of the file that info describes. With a key it opens the
