@@ -126,3 +126,15 @@ func TestOwnWritesAreSeenAsInPostgreSQL(t *testing.T) {
 		}
 	}
 }
+
+func TestColumnsOfOneSubqueryComeFromOneRow(t *testing.T) {
+	t.Parallel()
+	conn := connect(t, startTrivetIn(t, "postgresql"))
+	ask(t, conn, ownWritesSchema)
+	ask(t, conn, "CREATE VIEW pick AS SELECT g AS x, g AS y FROM generate_series(1, 1000) g ORDER BY random() LIMIT 1")
+
+	ask(t, conn, "UPDATE t SET (n, m) = (SELECT x, y FROM pick) WHERE total() > 0")
+	if got := ask(t, conn, "SELECT count(*) FROM t WHERE n = m"); got != "4" {
+		t.Errorf("%s rows have both values from one row of the view, want 4", got)
+	}
+}

@@ -503,7 +503,7 @@ func TestStalledDestinationDelaysNoOther(t *testing.T) {
 	f.wait("the others get their mail", func() bool { return len(good.got()) == 20 })
 	greedy.mu.Lock()
 	if greedy.most > 3 {
-		t.Errorf("the greedy host has %d connections, the limit is 3, want at most 3", greedy.most)
+		t.Errorf("the greedy host has %d connections, want at most 3", greedy.most)
 	}
 	greedy.mu.Unlock()
 	stop()
