@@ -27,6 +27,8 @@ type verb struct {
 }
 
 // verbs maps each command name to its handler.
+//
+// "UID FETCH" is a name of its own.
 var verbs = map[string]verb{
 	"CAPABILITY":   {states: anyState, run: (*session).capability},
 	"NOOP":         {states: anyState, run: (*session).noop},
@@ -95,6 +97,9 @@ var verbs = map[string]verb{
 }
 
 // dispatch runs one command to its tagged response. Its error ends the connection.
+//
+// After a syntax error, the extensions that the command enabled implicitly are disabled again. Unread
+// input is skipped up to one AppendSize after login, and 64 KiB before; more causes BYE.
 func (s *session) dispatch(d *wire.Decoder) error {
 	s.commands++
 	c := &command.Call{Decoder: d, Tag: d.Tag()}

@@ -11,6 +11,9 @@ import (
 
 // weights holds, by the name of a reason, the share of its points that lessons have added or taken
 // away. The reason itself keeps its starting points, so stored verdicts stay valid as training data.
+//
+// Weights are part of the model's head, so they share its replication, quota and reset, and a delivery
+// reads nothing more for them (BenchmarkReweigh).
 type weights map[string]float32
 
 // nameWeights is the name of the reason that carries the effect of all weights on a message.
@@ -47,6 +50,10 @@ func isEvidence(name string) bool {
 // learnWeights takes a step of logistic regression on the whole verdict, so that a reason gains or
 // loses only where the classifier and the other reasons fall short. It must precede [Model.learn].
 // most limits the classifier's points, as in a verdict.
+//
+// The reasons come from the stored verdict or, for imported mail, from the local checks. The files of
+// 'spam learn' have none. Nor does mail that was deleted unread, or a keyword that repeats the verdict:
+// both would confirm the filter's own opinion.
 func (m *Model) learnWeights(l Lesson, features Features, most float64) {
 	if len(l.Reasons) == 0 {
 		return

@@ -29,6 +29,9 @@ type pushPages struct {
 }
 
 // MountPush adds the page that turns notifications on and off for a browser.
+//
+// A push notification is tried three times, and pending ones are lost when a node stops. A device gets at
+// most three every two seconds.
 func (s *Shell) MountPush(pusher Pusher) error {
 	page := s.LazyPage(ownTemplates, "templates/push.html")
 	p := pushPages{s, pusher, page}

@@ -22,6 +22,10 @@ const (
 )
 
 // SearchSource is a section's contribution to the page /search and the command palette.
+//
+// A page is also found by the everyday names in the text words.LABEL, and a section of the manual by those
+// in manual_index.txt. In the palette, a control is named by the value of its data-command, if that has
+// one.
 type SearchSource struct {
 	Label string // a key of the catalogue
 	Icon  string

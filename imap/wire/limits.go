@@ -52,6 +52,8 @@ type SyntaxError struct {
 func (e *SyntaxError) Error() string { return fmt.Sprintf("%s (at byte %d)", e.Text, e.Pos) }
 
 // NameError reports an invalid mailbox name in a well-formed command. The response is NO.
+//
+// As a pattern of LIST or LSUB, such a name matches nothing instead.
 type NameError struct {
 	Text string // for the client
 }

@@ -21,6 +21,9 @@ import (
 // order obtains a certificate for name, or renews the existing one if it is due or force is set. A
 // concurrent order for the same name on another node waits and shares the result. If the CA has
 // asked to wait, order returns that [hold] and sends nothing.
+//
+// A renewal names the certificate that it replaces, which exempts it from Let's Encrypt's rate limits. A
+// new --email makes a new account, whose first orders are not exempt.
 func (a *ACME) order(ctx context.Context, name string, how validation, force bool) error {
 	client, err := a.current(ctx)
 	if err != nil {

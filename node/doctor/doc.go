@@ -2,4 +2,6 @@
 // reads the other parts of the node and changes nothing.
 //
 // checks.go lists the checks of the core. A feature declares its own in its feature.Part.
+// Those of the older features are here too, because the released [New] runs them without any feature.
+// "None: feature.Findings" means that a feature adds none to those.
 package doctor

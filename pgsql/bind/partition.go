@@ -85,6 +85,8 @@ func (b *binder) asWritten(t *schema.Table) *schema.Table {
 }
 
 // mayLeaveBounds reports whether a statement writes rows into a partition that may not belong there.
+//
+// Such a statement runs as a step, which tests each row that it has written.
 func (b *binder) mayLeaveBounds(statement syntax.Node) bool {
 	n, ok := statement.(*syntax.Change)
 	if !ok {

@@ -18,6 +18,9 @@ type exactTyping struct{ *binder }
 
 // looseTyping follows SQLite unless an operand is strict. It applies to the other dialects and to the
 // catalogue. Stored schemas depend on its results, so it gets no new forms.
+//
+// A parameter whose context is an untyped SQLite column is announced as [types.Any], because pgx refuses
+// to send a number as text. In the dialect postgresql it is text there too.
 type looseTyping struct{ *binder }
 
 // chooseTyping returns the rules for the statement.

@@ -2,4 +2,7 @@
 // functions on stored values. Every connection to a user's database has them, with [Prefix] before
 // their names, so a client may call them with any arguments. Each function therefore limits its own
 // work, and [Memory] predicts how much memory it needs.
+//
+// Defaults with now() or a random UUID need none of these functions. Below feature level 7, statements
+// that need one are not forwarded to the leader.
 package builtin

@@ -148,6 +148,11 @@ func foreignType(c *syntax.Column) bool {
 
 // strictWords reports whether a table is defined in PostgreSQL's dialect: it has a serial column,
 // or other PostgreSQL syntax and nothing specific to SQLite.
+//
+// The signs of PostgreSQL are its own types, an array or enum, "public.", a call or cast as a default, a
+// reference to a strict table, and a quoted name where strict tables exist. Those of SQLite are its own
+// types, INTEGER PRIMARY KEY, a column without a type, STRICT and WITHOUT ROWID. INT is no sign, since
+// SQLite databases keep milliseconds in such columns.
 func (m *migration) strictWords() bool {
 	t := &schema.Table{Strict: true}
 	t.Define(m.Table, m.tree)

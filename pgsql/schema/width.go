@@ -12,6 +12,9 @@ import (
 var narrowTypes = syntax.NewKeywords("INT INT4")
 
 // Width tracks whether a column that is declared with 32 bits, but stores 64, holds larger values.
+//
+// In a lenient table such a column is computed as int8, and described to clients as int4 until it holds a
+// larger value. In a strict table it rejects larger values with 22003.
 type Width struct {
 	read           Reader
 	table          *Table

@@ -12,6 +12,10 @@ import (
 
 // Composite is the OID that all composite types have within a statement. Each carries its own name
 // and fields. Clients get the OID that the catalogue gives to that name.
+//
+// A value is a JSON array whose fields name their own collations, so one collation serves all composite
+// types. Columns and translated calls copy the [Type.Descriptor], so functions and the protocol need no
+// schema to convert a value. Package pgddl renews the copies when a type changes.
 const Composite OID = 16002
 
 var compositeInfo = Info{Composite, 16003, "trivet_composite", "trivet_composite", -1, "C"}

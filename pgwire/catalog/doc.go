@@ -6,4 +6,6 @@
 // needs no access control, and no catalogue query runs on a user's database. relations.txt lists the
 // names and types of all catalogue columns of PostgreSQL 18. Relations that are not filled are
 // empty.
+//
+// Rows are built from stored names; only functions depend on the session's search path.
 package catalog

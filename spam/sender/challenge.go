@@ -26,6 +26,9 @@ type Keeper interface {
 // Challenge asks an unknown sender to open a page and press a button. It asks in the reply to DATA,
 // and never sends a message. It is a [spam.Reviewer] that must run after the other reviewers that
 // change verdicts.
+//
+// The link is signed with the replicated key spam.link-key. Its page names the sender's domain and the
+// time, not the recipient. Nothing is challenged in monitor mode.
 type Challenge struct {
 	Settings func(ctx context.Context) (Settings, error)
 	Store    Store

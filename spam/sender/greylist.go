@@ -13,6 +13,8 @@ import (
 
 // Greylist is a [spam.Reviewer] that defers suspicious first contacts. Mail servers retry, but spam
 // software seldom does. Its records are replicated, so the retry may reach any node.
+//
+// Records replicate within a second; a crash before that costs the sender one more retry.
 type Greylist struct {
 	Settings func(ctx context.Context) (Settings, error)
 	Store    Store

@@ -18,6 +18,9 @@ import (
 // origin scores the client's reverse name, its HELO name and the sender authentication results.
 // ours holds this server's names and hosted domains. local means that the client's network has no
 // public names.
+//
+// The reasons for the two names share the points of the stronger. Only a trusted domain's ARC seal lifts
+// dmarc.fail.
 func origin(m *spam.Message, ours []string, local bool) []spam.Reason {
 	var out []spam.Reason
 	if !local {

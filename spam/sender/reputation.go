@@ -24,6 +24,15 @@ func kindOf(r storage.Reputation) storage.ReputationKind {
 	return storage.ReputationKind(kind)
 }
 
+// reputationPoints returns the points of a reputation. Those of networks and linked hosts are never
+// negative.
+//
+// A message counts for the client's network, linked domains, and the author's address and domain if
+// proven, or else the envelope domain if SPF passes. Free mail domains, shared hosts and the networks of
+// large providers have no reputation. A message counts:
+//   - by its label, if it came by SMTP and a user trains it within the quota for the server-wide model;
+//   - as wanted, if its recipient knows or allows the sender, which alone earns negative points;
+//   - as unwanted, except for linked domains, if it has a virus.
 func reputationPoints(r storage.Reputation) float64 {
 	if r.Wanted+r.Unwanted < leastKnown {
 		return 0

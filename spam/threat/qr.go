@@ -30,6 +30,9 @@ const (
 )
 
 // codes adds the links in the QR codes of a message's first small images.
+//
+// It is for messages without another link. An image takes milliseconds, and a hostile one tens of
+// milliseconds (BenchmarkStripes).
 func (c *collector) codes(root *message.Part, raw io.ReaderAt) {
 	left := maxCodeImages
 	root.Walk(func(p *message.Part) bool {

@@ -14,6 +14,9 @@ import (
 // SQLite ignores PRAGMA foreign_keys within a transaction, and never checks rows written while it
 // was off. Here the pragma takes effect at once and lasts until the transaction ends, and the keys
 // are checked before the commit.
+//
+// The pragma never reaches SQLite, which would apply it during prepare to a pooled connection. Package
+// pgwire repeats it for each transaction of its session.
 
 // keyMode selects when a transaction enforces foreign keys.
 type keyMode uint8

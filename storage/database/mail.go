@@ -24,6 +24,10 @@ type mailTables struct {
 }
 
 // prepareWithMail is like [conn.prepare], but supplies each mail view that SQLite finds missing.
+//
+// Attaching a schema would let a bare "message" find the view in every statement. So the view is
+// registered as an eponymous module, and removed with its statement, which is never cached. It is
+// DIRECTONLY, which keeps views and triggers out.
 func (c *conn) prepareWithMail(sql string, flags uint32) (*stmt, string, error) {
 	st, rest, err := c.prepare(sql, flags)
 	if mailview.InDefinition(err) {

@@ -137,6 +137,10 @@ const (
 )
 
 // bestIndex selects the constraints that are passed to the table, and estimates the cost.
+//
+// Bytewise comparisons on key columns are passed to the table, and SQLite checks the rows again. The
+// planner is told that an equality with another table is a cheap lookup. It would otherwise put mail
+// outermost, and might pair each message with each open order.
 func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 	t := connectedTables.Of(cptr.At[tableHead](pointer).id)
 	info := cptr.At[lib.Tsqlite3_index_info](infoPointer)

@@ -13,6 +13,8 @@ import (
 )
 
 // This file has the locks that a statement takes while it runs. Those of its changes follow when it ends.
+//
+// An error releases a transaction's locks at once, back to its last savepoint.
 
 // locker is the part of a connection that takes them.
 type locker struct {

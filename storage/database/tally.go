@@ -16,6 +16,10 @@ import (
 )
 
 // runTallied executes a statement of a transaction, and adds its changes to the tally of ctx, if any.
+//
+// The console's preview asks for the tally. The request comes in the context, so it passes through the
+// translation, and travels to the leader in the Statement. The counts are part of a rerun's digest, so a
+// COMMIT cannot cascade further than its statements did.
 func (s *Session) runTallied(ctx context.Context, in Statement, sink Sink) (Outcome, string, error) {
 	total := sqlhook.TallyFrom(ctx)
 	in.Tally = total != nil

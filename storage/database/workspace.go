@@ -169,6 +169,8 @@ func (w *workspace) commit(ctx context.Context) error {
 
 // replicate proposes a private workspace's changes after its COMMIT. After an error the workspace
 // is tainted, because its connection has seen a commit that did not happen.
+//
+// A tainted workspace is closed, since SQLite might have cached a schema that never existed.
 func (w *workspace) replicate(ctx context.Context) error {
 	defer w.d.engine.commits.begin()()
 	ctx = precondition.InTerm(ctx, w.d.engine.leaderTerm())

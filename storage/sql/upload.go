@@ -16,6 +16,16 @@ import (
 
 // A large effect goes through the log as parts that are effects themselves, and one changeDatabase
 // that commits them. See ../database/DESIGN.md.
+//
+// Uploads need feature level 12. For each stagePart, every node stores the part in mail.db, and writes it
+// into an open transaction of the database's file. changeDatabase checks the version and that all parts
+// are stored, writes the first page and commits. dropUpload then deletes the parts, whose pages mail.db
+// keeps for other data.
+//
+// The open transaction only spreads the work. A node that lacks it, after a restart or a snapshot, reads
+// the stored parts, so snapshots, backups and replays need nothing more. The proposer checks its free
+// space before the upload and before each part, and a node whose disk is nearly full gives up the open
+// transaction.
 
 const (
 	// uploadKeyBytes is the length of an upload's key, which tells its rows of database_part from those

@@ -7,4 +7,9 @@
 // An edit compares the submitted form with the form of the stored event and writes only the
 // differences, conditional on the ETag that was shown. Data that a device wrote and the form does
 // not cover is therefore preserved. Package groupware handles rights, validation and invitations.
+//
+// A view places events by classes (calendar-grid.css), since no style may be inline, and shows a device's
+// colour as the nearest token (colors.css). The texts calendar.words-… are the vocabulary for parsing a
+// one-line event: words separated by spaces, in the order of the English ones, | between synonyms, and _
+// within a phrase or for a missing word. quick.Words explains each list.
 package calendar

@@ -53,6 +53,8 @@ func isImageSender(address string) bool {
 }
 
 // changeImageSenders adds the address in the field "allow" or removes that in "block".
+//
+// About 300 senders can be allowed.
 func (m *settingsPages) changeImageSenders(r *http.Request, v *web.Visit) error {
 	prefs, err := m.store.Preferences(r.Context(), v.Account.ID)
 	if err != nil {

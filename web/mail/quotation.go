@@ -56,6 +56,8 @@ func (m *composer) attribution(v *web.Visit, original *service.Content) string {
 
 // quoteBody returns the body of a message for a reply or a forward. Short plain text is for the
 // editor, and anything else becomes a quotation. It may fail with quotation.ErrTooLarge.
+//
+// A message with more HTML than quotation.MaxSize is always forwarded as an attachment.
 func (m *composer) quoteBody(
 	v *web.Visit, c *service.Content, mark service.Mark,
 ) (b draftBody, _ error) {

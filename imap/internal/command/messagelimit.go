@@ -11,6 +11,10 @@ func (s *Client) MessageLimit() string {
 }
 
 // OverLimit reports whether n messages are more than one command may process.
+//
+// COPY, APPEND, PARTIAL ranges and THREAD are refused above the limit. SORT has no limit because it needs
+// all messages, nor has ESEARCH of several mailboxes, because no single UID could continue it. UIDAFTER
+// and UIDBEFORE are search keys while there is a limit.
 func (s *Client) OverLimit(n int) bool {
 	most := s.MaxMessages
 	return most > 0 && n > most

@@ -14,6 +14,13 @@ import (
 // A STORE, MOVE or APPEND is held while more of the same command have arrived. Equal changes are then merged
 // into one write, and different ones are written concurrently, so a pipeline waits for the log once. Only
 // changes whose order cannot matter are held together (RFC 9051 section 5.5).
+//
+//   - STOREs of the same flags on different messages merge. One on the same message waits for the earlier
+//     ones if the order could show.
+//   - UID MOVEs to the same mailbox merge, and the new UIDs follow the order of the old. One of the same
+//     message, or of "*", waits.
+//   - APPENDs to the same mailbox merge. One to another mailbox, with CATENATE or with a synchronising
+//     literal waits.
 
 // Limits of the held changes.
 const (
@@ -115,6 +122,8 @@ func groupByKey(changes []*change) (groups [][]*change) {
 
 // writeGroup writes changes as one. If that is refused, it writes them one by one, so that only the commands
 // at fault fail.
+//
+// A write whose outcome is unknown is not repeated: all its commands get that error.
 func writeGroup(group []*change) {
 	err := group[0].write(group)
 

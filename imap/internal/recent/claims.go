@@ -24,6 +24,10 @@ const (
 
 // Claims tracks the messages that this node's sessions have shown as \Recent, but that are not yet
 // claimed in the replicated state.
+//
+// The state has one UID for each mailbox (recent_uid). Messages that arrive after SELECT are claimed in a
+// batch, because a command for each would double the cost of APPEND. So sessions on two nodes may both
+// show a message that arrived within claimDelay.
 type Claims struct {
 	store   Store
 	log     *slog.Logger

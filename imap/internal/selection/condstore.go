@@ -12,6 +12,11 @@ import (
 // CONDSTORE and QRESYNC (RFC 7162). Storage keeps the modification sequence of every message and of
 // the most recent expunges, so a client is told exactly what it missed. A client that was away for
 // longer is told all UIDs that are gone; the sequence match data of SELECT is parsed and ignored.
+//
+// Storage remembers 100,000 expunges per mailbox. The view's Known is the HIGHESTMODSEQ that is safe to
+// report at any time; modseq is safe only after a poll that announced expunges, as in TellModSeq. STORE
+// passes Known to storage, which returns the messages that others changed since then as News. They are
+// reported even though this STORE changed them again.
 
 // FetchHead begins the response about a message: FETCH, or UIDFETCH of RFC 9586.
 func (s *Selection) FetchHead(n, uid uint32) {

@@ -28,6 +28,8 @@ func (s *Selection) limitedTo(c *command.Call, uid uint32) {
 }
 
 // LimitSearch is like Limit for a search. It counts the messages examined, not the matches.
+//
+// Messages that the view rules out do not count, so clients can page with UID sets.
 func (s *Selection) LimitSearch(c *command.Call, v *View, numbers []uint32) []uint32 {
 	if !s.OverLimit(len(numbers)) {
 		return numbers

@@ -2,6 +2,9 @@
 //
 // A query runs with the rights that its owner has at that time, and its result is submitted as the
 // owner's mail. One command stores that mail and advances the schedule, so no failover sends it twice.
+//
+// A schedule belongs to its database. It waits while that is dropped, returns with database restore, also
+// under a new name, and never passes to another database of the same name.
 package querymail
 
 import (

@@ -26,4 +26,7 @@
 // An aggregate goes in aggregate.go, and its name in the lists postgreSQLAggregates and aggregates
 // of package bind. An [Accumulator] must not grow, so an aggregate that needs all values collects
 // them in an array, as json_agg does. Those with WITHIN GROUP are in ordered.go.
+//
+// A function shares its body with package builtin wherever their results agree. The others, such as format
+// and LIKE, keep two, because indexes store the results of both.
 package pgfunc

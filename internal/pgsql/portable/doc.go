@@ -5,4 +5,6 @@
 // column's type, is an error that names it.
 //
 // Like the dialect auto, this package gets fixes only.
+//
+// It refuses a table at the LOCK that pg_dump sends for it, so that an excluded table is no obstacle.
 package portable

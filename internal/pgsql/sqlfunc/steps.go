@@ -21,6 +21,10 @@ import (
 // In PostgreSQL, all parts of a statement see the tables as they were before it. So when a step
 // reads a table that earlier ones have changed, a CTE of the same name hides the table, and shows
 // the changed rows as they were.
+//
+// The pre-update hook keeps those old rows, and rows pass between steps as JSON parameters. An UPDATE or
+// DELETE skips the rows that an earlier step has written, and an upsert fails on them. Foreign keys are
+// deferred until the last step.
 type Step struct {
 	SQL   string
 	With  string   `json:",omitempty"` // the definitions of CTEs that SQL needs

@@ -8,4 +8,6 @@
 //
 // Vectors and queries are stored as the text that PostgreSQL prints. Functions report errors through
 // [pgsql.Abort], and limit their own work.
+//
+// The operator @@ looks for the query's lexemes in a vector's text without parsing the rest.
 package textsearch

@@ -18,6 +18,10 @@ type Source interface {
 
 // Overlay is a private copy-on-write view of a file. SQLite treats it as a file with a rollback
 // journal.
+//
+// The real file uses a WAL, so the overlay patches the two header bytes that select the mode. It also
+// keeps its own change counter, so that the connection drops its cache exactly when another writer has
+// changed the file.
 type Overlay struct {
 	Account int64 // pays for the disk space of the files that spill from now on
 

@@ -6,4 +6,7 @@
 // PostgreSQL. So a restore needs no validation.
 //
 // Different sets may be used concurrently. See storage/database/DESIGN.md.
+//
+// The pre-update hook records the touched rowids in bitmaps, which have room for a million scattered rows.
+// Beyond that a transaction cannot be parked, and keeps the writer until it ends.
 package writeset

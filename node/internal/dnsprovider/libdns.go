@@ -15,6 +15,8 @@ import (
 
 // module is the part of a libdns provider that api uses. SetRecords is left out, because it
 // replaces whole sets.
+//
+// A module must be able to delete one record of a set, and to write MX records; Porkbun's can do neither.
 type module interface {
 	libdns.RecordGetter
 	libdns.RecordAppender
