@@ -102,6 +102,7 @@ func (l *lastRow) Row(row []storage.SQLValue) error {
 	return nil
 }
 
+// functions returns the functions that need the session or the server, for queries that package catalog runs.
 func (e *executor) functions() map[string]builtin.Function {
 	all := e.lockFunctions()
 	define := func(name string, signature builtin.Signature, body func(builtin.Args) any) {

@@ -98,6 +98,7 @@ func (b *binder) lateTests(c *change) (tests []syntax.Node) {
 	return tests
 }
 
+// isLateTest reports whether n has a VOLATILE call that may run for each row and read the changed table.
 func (b *binder) isLateTest(c *change, n syntax.Node) bool {
 	return b.readByVolatile(c, func(use *routineUse) bool {
 		return within(use.token, n) && (use.scope == c.scope || use.scope.mayRepeat())

@@ -123,7 +123,9 @@ func (s *Session) control(sql string, kind StatementKind, privilege Privilege) e
 	return fail(StateNoTransaction, "", "there is no transaction in progress")
 }
 
-// startIdleTimer limits the time until the transaction's next statement.
+// startIdleTimer limits the time until the transaction's next statement, and ends the transaction
+// sooner if its total time runs out. Unless that is configured, it also ends [DefaultTransactionTime]
+// after the last write. The session stays open.
 func (s *Session) startIdleTimer() {
 	t := s.tx
 	left := min(s.db.engine.Limits.IdleTime, time.Until(t.until))

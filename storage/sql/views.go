@@ -63,7 +63,7 @@ func (v *viewer) endStatement() {
 	v.statement.collections = nil
 }
 
-// viewTable is one of the views.
+// viewTable is one of the views. A row has its values in the order of columns.
 type viewTable struct {
 	name, text string
 	columns    []viewColumn

@@ -225,6 +225,7 @@ var viewEvent = viewTable{name: "event", text: "What happened to messages that g
 			}), nil
 	}}
 
+// viewQueue has a hidden value after its columns. A new column moves it: see trailID in [viewer.onlyNamed].
 var viewQueue = viewTable{name: "queue",
 	text: "The outgoing queue, with a row for each recipient.",
 	columns: []viewColumn{

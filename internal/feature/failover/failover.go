@@ -1,6 +1,6 @@
 // Package failover holds the logic of the three ways in which clients reach a working node: the
 // configurations of HAProxy and keepalived, and the policy for DNS records. node/internal/steering
-// applies them to a cluster, and the folder cmd has the commands.
+// applies them to a cluster and has the feature.Part. The folder cmd has the commands.
 package failover
 
 // The names of the operations.

@@ -10,4 +10,6 @@
 // again, and those with a known digest only get their marks moved. A server that was restored from a
 // snapshot may reuse UIDs, so a message that an earlier pass marked is read again before it is deleted.
 // After a restore of this server, mail from after the backup is fetched again if the source still has it.
+//
+// Its feature.Part, with the operations and findings, is in node/fetching, and its pages in web/fetching.
 package fetch

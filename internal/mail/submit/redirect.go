@@ -114,7 +114,7 @@ func (f *filterRun) addRedirect(
 
 // redirect returns the copies for the nth target to which an account redirects the message. There
 // are none if the account has redirected it before: the account keeps the message, so ending the loop
-// loses nothing.
+// loses nothing. n counts from 0, and gives the copy for each target its own id.
 func (r *router) redirect(
 	ctx context.Context, accountID int64, target string, n int,
 ) ([]messageCopy, error) {

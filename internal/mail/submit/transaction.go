@@ -65,7 +65,7 @@ func NewID() string { return strings.ToLower(rand.Text()[:16]) }
 
 // Begin starts a transaction; id names it in logs, traces and Received fields. Begin refuses a user
 // who may not send as the sender or has reached an hourly limit. The message counts against the
-// limits only when it is stored.
+// limits only when it is stored. Begin accepts any sender from another server.
 func (s *Service) Begin(
 	ctx context.Context, id string, source Source, sender Sender,
 ) (*Transaction, error) {
