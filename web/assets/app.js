@@ -1,28 +1,6 @@
 // What all pages share. Every page works without it; with it, links and forms inside of [data-live] change only
 // the parts of the page that differ, and news arrive by themselves. Modules of rooms import from it
 // by the name "asset:app.js".
-//
-// A page controls this by attributes:
-//   - data-key: identifies a part's content; the scroll position is kept while the key is unchanged
-//   - data-hold: a part with the same key is never replaced (the user is typing in it)
-//   - data-version: a background refresh (quiet) leaves a part with the same version alone
-//   - autofocus: gets the focus when its part appears
-//   - data-land: the page's last such element gets the focus when the focused element disappears; give it
-//     tabindex="-1"
-//   - data-focus=ID: finds the same element after a replacement, if it has no id
-//   - data-plain: a link or form that the script does not intercept
-//   - data-confirm: a question to confirm before the form is sent
-//   - data-save: a form that the page's save bar submits (template savebar, module save.js); it needs
-//     data-app and a data-part around it
-//   - data-queue=PATH: a button whose form waits in the browser while offline; PATH is shown meanwhile
-//   - data-prefetch: a link that the installed app fetches ahead, with Purpose: prefetch
-//   - data-limit, data-large: the size limit of a form's files in bytes, and the error shown above it. A
-//     <progress hidden> in the form shows the upload's progress
-//
-// The document receives tv:shown after parts are replaced; detail.posted is true for the response to a
-// form. A listener that cancels tv:refused (detail is the page that rejected a form) must show the error
-// itself. data-pane and data-state of [data-app] are updated too; data-state lets a section tell whether
-// the page is older than an event.
 
 // Screen readers say what appears in a place that was there before.
 const toasts = document.createElement("div");

@@ -2,9 +2,6 @@
 // waits in the browser, files and all, and the page at data-queue is shown. A form goes out by
 // itself at most once. If it is refused or the answer is lost, its writer decides.
 // The store also has copies of forms with unsaved text, which appear once their page is gone.
-//
-// If a session ends elsewhere, waiting messages stay until their author logs in again. The installed app
-// fetches the 20 newest conversations at its start, and leaves them unread.
 import { busy, probe, problemOf, queueBy, say, visit } from "asset:app.js";
 
 const { account } = document.documentElement.dataset, template = document.getElementById("unsent");

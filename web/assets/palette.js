@@ -1,8 +1,6 @@
 // @ts-check
 // Opens the command palette. Its field takes the keyboard at once, so that no key becomes a
 // shortcut of the page while palette-list.js and the results load.
-//
-// Enter waits for the results of the text as typed.
 export {};
 
 const template = /** @type {HTMLTemplateElement} */ (document.getElementById("palette-template"));

@@ -1,9 +1,6 @@
 // @ts-check
 // Keeps what is written. Each change is copied to the browser's storage at once and saved as a draft
 // soon after. The copy is deleted only when the server has confirmed everything in it.
-//
-// A Web Lock hides the copy while the form is open. The form names its account, so that it is refused
-// after somebody else's login.
 import { busy, post, probe, problemOf, say, submit } from "asset:app.js";
 import { $, $$, text } from "asset:mail.js";
 import { localCopy } from "asset:outbox.js";
