@@ -5,4 +5,6 @@
 //
 // Defaults with now() or a random UUID need none of these functions. Below feature level 7, statements
 // that need one are not forwarded to the leader.
+//
+// A new function belongs in internal/pgsql/pgfunc, whose comment has the steps.
 package builtin

@@ -5,6 +5,8 @@
 //
 // A schedule belongs to its database. It waits while that is dropped, returns with database restore, also
 // under a new name, and never passes to another database of the same name.
+//
+// Its feature.Part, with the operations and findings, is in node/automation, and its pages in web/automation.
 package querymail
 
 import (

@@ -21,7 +21,8 @@
 // A client may call a body with any arguments, so each limits its own work.
 //
 // To add a function, put an entry in the list for its subject, such as texts in text.go. Mark a new
-// body with since and the unreleased feature level, because older nodes lack it.
+// body with since and the unreleased feature level, because older nodes lack it. Loose typing
+// takes the entries that are named in the list borrowed in pgsql/bind/loose.go.
 //
 // An aggregate goes in aggregate.go, and its name in the lists postgreSQLAggregates and aggregates
 // of package bind. An [Accumulator] must not grow, so an aggregate that needs all values collects
