@@ -79,6 +79,14 @@ var onlyCommands = map[string]string{
 	"suppression.list":   "the same",
 	"suppression.add":    "the same",
 	"suppression.remove": "the same",
+
+	"assistant.add":    "the page of assistants, in each user's settings",
+	"assistant.list":   "the same",
+	"assistant.show":   "the same",
+	"assistant.remove": "the same",
+	"assistant.on":     "the same",
+	"assistant.off":    "the same",
+	"assistant.status": "the same",
 }
 
 // The administration pages can do everything that a command can ask of a running node.
