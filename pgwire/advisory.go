@@ -37,6 +37,8 @@ type advisoryLock struct {
 	release     func()
 }
 
+// lockFunctions returns pg_advisory_lock and its relatives for queries that run on the catalogue. They
+// hold their locks as leases.
 func (e *executor) lockFunctions() map[string]builtin.Function {
 	key := sqlfunc.AdvisoryKey
 	all := map[string]builtin.Function{
@@ -108,6 +110,7 @@ func (e *executor) lock(key string, transaction bool) (err error) {
 }
 
 // tryLock takes an advisory lock for the transaction or the session, and reports whether it was available.
+// A new lock needs a lease, and then the leader's word that no statement holds it there.
 func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 	if e.locks[key] == nil {
 		store := e.session.server.leases
@@ -168,6 +171,8 @@ func (e *executor) adoptLocks(counts map[string]int) error {
 }
 
 // renewLease renews a lease until it is released.
+// If renewal fails, it ends the session before the lease can expire. asked is when the lease was
+// requested.
 func (s *session) renewLease(
 	store leaseStore, lease storage.CertificateLock, asked time.Time,
 ) (release func()) {
@@ -221,7 +226,8 @@ func (e *executor) unlock(session, transaction bool) {
 	}
 }
 
-// unlockAfter drops the transaction-level holds that came after the first ones.
+// unlockAfter drops the transaction-level holds that were taken after a savepoint. holds is the value that
+// [executor.holds] had there.
 func (e *executor) unlockAfter(holds int) {
 	for _, l := range e.locks {
 		l.transaction = l.transaction && l.since <= holds

@@ -41,6 +41,8 @@ func (s *session) mayBegin(stmt *statement) bool {
 		s.sql.Status() == database.TxIdle
 }
 
+// beginImplicit begins a transaction that [session.endImplicit] will end. It first cleans up after the
+// last one, which may have ended within the same pipeline.
 func (s *session) beginImplicit(ctx context.Context) error {
 	s.cleanUpTransaction()
 	err := s.executorFor(ctx).do("BEGIN")
@@ -60,7 +62,8 @@ func (s *session) endImplicit(ctx context.Context) {
 	}
 }
 
-// postpone reports whether an Execute waits for the next message.
+// postpone keeps an Execute for [session.runPostponed] if its statement may begin an implicit transaction.
+// It reports whether it did.
 func (s *session) postpone(m *pgproto3.Execute) bool {
 	if p := s.portals[m.Portal]; p != nil && !p.started && s.mayBegin(p.stmt) {
 		s.block.waiting = &pgproto3.Execute{Portal: m.Portal, MaxRows: m.MaxRows}
@@ -86,6 +89,8 @@ func (s *session) runPostponed(ctx context.Context, next pgproto3.FrontendMessag
 
 // controlBlock handles transaction control within an implicit transaction. done reports that the
 // statement must not run.
+// BEGIN makes the transaction explicit, savepoints are refused, and COMMIT and ROLLBACK run with a
+// warning.
 func (s *session) controlBlock(stmt *statement) (done bool, err error) {
 	tokens := stmt.Tokens()
 	switch {
@@ -119,6 +124,8 @@ func (s *session) follow(sql string, done storage.SQLOutcome, err error) error {
 	return s.applySettings(done.Report)
 }
 
+// followBlock records the session's state at BEGIN and at each savepoint, and returns to it after a
+// rollback or a failed COMMIT. SQLite calls the creation of a savepoint BEGIN too.
 func (s *session) followBlock(sql string, kind database.StatementKind, err error) {
 	b := &s.block
 	now := mark{settings: s.settings, outerSettings: s.outerSettings, channels: s.listener.channels,

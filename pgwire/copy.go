@@ -20,6 +20,7 @@ import (
 	"trivet/storage/database"
 )
 
+// copy runs COPY FROM STDIN or COPY TO STDOUT, and returns the number of rows.
 func (s *session) copy(ctx context.Context, stmt *statement) (rows int64, err error) {
 	c, err := parseCopy(stmt.Statement)
 	if err == nil {
@@ -44,6 +45,8 @@ type copySink struct {
 	scratch []byte
 }
 
+// begin starts the output of COPY, with the binary header or the names of the columns if the command asks
+// for one.
 func (s *copySink) begin(columns []bind.Column) error {
 	s.columns = columns
 	s.session.send(&pgproto3.CopyOutResponse{OverallFormat: s.c.format(), ColumnFormatCodes: s.c.formats(len(columns))})
@@ -100,6 +103,7 @@ func (s *copySink) write(row []storage.SQLValue) error {
 	return s.session.flushIfFull(s.buffer.Len())
 }
 
+// field appends a value to the row's buffer, quoted for CSV or escaped for the text format.
 func (s *copySink) field(v storage.SQLValue, column int) {
 	if v == nil {
 		s.buffer.WriteString(s.c.null)

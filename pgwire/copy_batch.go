@@ -65,6 +65,8 @@ func (c *copyCommand) omitGenerated(e *executor) error {
 	return nil
 }
 
+// insertion returns an INSERT with parameters for that many rows. Like PostgreSQL's COPY, it may set
+// identity columns.
 func (b *batch) insertion(rows int) *statement {
 	names := make([]string, len(b.columns))
 	tuples := make([]string, rows)
@@ -102,6 +104,7 @@ func (b *batch) insert(c chunk) (int64, error) {
 	return int64(c.rows), nil
 }
 
+// run executes the INSERT for a chunk. A short chunk needs a statement of its own size.
 func (b *batch) run(c chunk) (tag string, err error) {
 	stmt := b.full
 	if c.rows < b.maxRows {

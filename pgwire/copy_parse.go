@@ -93,6 +93,8 @@ func parseCopy(s syntax.Statement) (*copyCommand, error) {
 // copyOptions lists the keywords that begin a COPY option.
 var copyOptions = []string{"FORMAT", "CSV", "HEADER", "DELIMITER", "NULL", "BINARY", "QUOTE", "ESCAPE", "ENCODING", "FREEZE", "FORCE_QUOTE"}
 
+// options sets the options that follow STDIN or STDOUT. It drops punctuation, so that one loop reads both
+// the list in parentheses and the older syntax.
 func (c *copyCommand) options(tokens []syntax.Token) error {
 	tokens = slices.DeleteFunc(slices.Clone(tokens), func(t syntax.Token) bool {
 		return t.Text == "(" || t.Text == ")" || t.Text == "," || t.Is("WITH") || t.Is("AS")

@@ -176,4 +176,6 @@ func readAhead(chunks iter.Seq[chunk]) iter.Seq[chunk] {
 	}
 }
 
+// weight returns the chunk's share of the budget of [readAhead]. It is capped, or a large chunk would wait
+// forever.
 func (c chunk) weight() int64 { return int64(min(c.bytes, batchBytes)) }

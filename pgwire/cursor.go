@@ -120,6 +120,8 @@ func (s *session) fetch(ctx context.Context, stmt *statement, out *stream) (int6
 	return c.send(ctx, out, count, verb == "MOVE")
 }
 
+// send sends up to count further rows, or discards them if skip is set, as for MOVE. It returns their
+// number.
 func (c *cursor) send(ctx context.Context, out *stream, count int64, skip bool) (done int64, err error) {
 	if c.binary {
 		out.formats = []int16{formatBinary}

@@ -56,6 +56,8 @@ func (h *history) note(in storage.SQLStatement, kind database.StatementKind) {
 }
 
 // migrate runs a statement that changes the schema, and returns its command tag.
+// If the change is too large for one transaction, it runs again in parts. That may restart the
+// transaction, so each statement is kept in its [history].
 func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) (tag string, err error) {
 	e.refreshSchema() // refresh now, since the statement may have no step that detects a stale schema
 	if err := e.session.checkDates(tree); err != nil {
@@ -111,6 +113,7 @@ func (m *migration) sparesWriters() bool {
 const maxRepeated = 200
 
 // attempt runs the statement once.
+// It ends the transaction if the statement began one.
 func (m *migration) attempt() error {
 	m.ownsTransaction = false
 	m.wrote = false
@@ -124,6 +127,8 @@ func (m *migration) attempt() error {
 	return err
 }
 
+// exceedsTransaction reports whether err is a limit on what one transaction may change. Other limits have
+// the same state, so the hint decides.
 func exceedsTransaction(err error) bool {
 	e, ok := errors.AsType[*storage.SQLError](err)
 	return ok && e.State == database.StateTooLong && strings.HasSuffix(e.Hint, "in one transaction")
@@ -265,6 +270,7 @@ func request(step altertable.Step) storage.SQLStatement {
 }
 
 // Begin implements [ddl.Database].
+// It begins a transaction unless one is open; [migration.attempt] then ends it.
 func (m *migration) Begin() error {
 	if m.session.sql.Status() != database.TxIdle {
 		return nil
@@ -274,6 +280,7 @@ func (m *migration) Begin() error {
 }
 
 // Exec implements [ddl.Database].
+// It runs one step, and returns the number of rows in its result.
 func (m *migration) Exec(step ddl.Step) (int64, error) {
 	in := storage.SQLStatement{SQL: step.SQL, Args: step.Args, Rebuild: step.Rebuild}
 	if in.Args == nil {
@@ -288,6 +295,7 @@ func (m *migration) Exec(step ddl.Step) (int64, error) {
 }
 
 // Run implements [altertable.Database].
+// It runs one step in a transaction, and returns its rows.
 func (m *migration) Run(step altertable.Step) ([][]any, error) {
 	if err := m.Begin(); err != nil {
 		return nil, err
@@ -347,6 +355,7 @@ func (m *migration) Warn(message string) { m.Notice("01000", message) }
 var quietLevels = syntax.NewKeywords("warning error")
 
 // Notice implements [pgddl.Session].
+// A state of class 01 is sent as a warning, and any other as a notice.
 func (m *migration) Notice(state, message string) {
 	message = namespace.Labels(message)
 	switch {
@@ -379,6 +388,7 @@ func (m *migration) Complete(tag string) { m.tag = tag }
 func (m *migration) Seed() uint64 { return m.seed }
 
 // Define implements [pgddl.Session].
+// It parses and runs a further definition within the same transaction.
 func (m *migration) Define(sql string) (err error) {
 	defer pgsql.Recover(&err)
 	pgsql.Abort(m.Begin())

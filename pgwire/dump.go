@@ -56,6 +56,7 @@ func (e *executor) lockToRead(tokens []syntax.Token) error {
 }
 
 // runDumped runs the query of COPY TO or DECLARE.
+// For pg_dump of another dialect, it converts a table's values to the types that the dump declares.
 func (e *executor) runDumped(stmt *statement, to sink) error {
 	if current, err := e.Schema(); err == nil && e.session.dumping() && !current.IsPostgreSQL() {
 		t, err := e.translate(stmt)

@@ -38,6 +38,7 @@ func (e *executor) duplicate(
 }
 
 // uniqueIndex returns a table and its unique index on columns, or nil if there is none.
+// The index of a partition is returned without a table.
 func (e *executor) uniqueIndex(table string, columns []string) (*schema.Table, schema.Index) {
 	current, err := e.Schema()
 	if err != nil {

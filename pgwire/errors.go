@@ -113,6 +113,8 @@ func withoutPrefixes(message string) string {
 	return namespace.Labels(temporaryName.ReplaceAllString(message, ""))
 }
 
+// errorResponse converts any error to a message for the client, with the names that the client knows and
+// the fields of a violated constraint.
 func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 	e, ok := errors.AsType[*storage.SQLError](storage.SQLErrorOf(database.Translated(err)))
 	if !ok {

@@ -58,6 +58,8 @@ func visible[T any](t *translation, row []T) []T {
 	return row
 }
 
+// begin passes the columns to the sink. A prepared statement keeps those that were described; any other
+// completes their types from the first row, which is nil if there is none.
 func (r *result) begin(first []storage.SQLValue) error {
 	if r.stmt.prepared && len(r.stmt.columns) != len(r.names) {
 		return errResultTypeChanged
@@ -235,6 +237,8 @@ func (stmt *statement) fit(
 }
 
 // exec runs a statement that is already in SQLite's dialect.
+// It then applies the outcome to the session: advisory locks, sequences, notices, settings and the cached
+// schema.
 func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQLOutcome, error) {
 	done, _, err := e.session.sql.Run(e.ctx, e.inTransaction(in), to)
 	if err != nil && e.tx.context.Autocommit && database.StateOf(err) == sqlfunc.StateNeedsBlock {

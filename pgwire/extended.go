@@ -120,6 +120,8 @@ func (s *session) bind(m *pgproto3.Bind) error {
 	return nil
 }
 
+// newPortal decodes the parameters of a Bind. It does not add the portal to the session, so the lookahead
+// can call it early.
 func (s *session) newPortal(stmt *statement, m *pgproto3.Bind) (p *portal, err error) {
 	p = &portal{stmt: stmt, columns: stmt.columns, formats: slices.Clone(m.ResultFormatCodes)}
 	p.args = make([]storage.SQLValue, min(len(m.Parameters), len(stmt.params)))
@@ -132,6 +134,8 @@ func (s *session) newPortal(stmt *statement, m *pgproto3.Bind) (p *portal, err e
 	return p, nil
 }
 
+// openPortal stores a portal in place of any of the same name. Its BindComplete is sent later; see
+// [session.confirmBind].
 func (s *session) openPortal(name string, p *portal) {
 	s.closePortal(name)
 	s.portals[name] = p
@@ -176,6 +180,8 @@ func (s *session) describe(ctx context.Context, m *pgproto3.Describe) error {
 	return nil
 }
 
+// describePortal sends the columns of a portal or a cursor. If their types were guessed, it looks at the
+// first row for the actual parameters.
 func (s *session) describePortal(ctx context.Context, name string) error {
 	p, err := s.portal(name)
 	switch c := s.cursors[name]; {

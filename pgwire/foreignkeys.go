@@ -50,6 +50,7 @@ func (k *foreignKeys) concern(stmt *statement) bool {
 func (m *migration) ForeignKeysOff() bool { return m.keys.rebuilt }
 
 // withKeys runs a statement in a transaction that has the session's setting.
+// It ends a transaction that it has begun, unless that must stay open for [foreignKeys.orphans].
 func (e *executor) withKeys(stmt *statement, run func() error) error {
 	own := e.keys.orphans != ""
 	if e.session.sql.Status() == database.TxIdle {
@@ -81,6 +82,8 @@ func (e *executor) withKeys(stmt *statement, run func() error) error {
 	return err
 }
 
+// applyForeignKeys repeats the session's PRAGMA foreign_keys, once in each transaction. Keys that are on
+// again are first turned off, because that keeps DROP TABLE from cascading.
 func (e *executor) applyForeignKeys() error {
 	if e.keys.applied || !e.keys.rebuilt {
 		return nil

@@ -149,6 +149,7 @@ func (h *heldRows) take(row []storage.SQLValue) error {
 	return nil
 }
 
+// value reads one value in the encoding of [heldRows.put].
 func (h *heldRows) value() (storage.SQLValue, error) {
 	kind, err := h.in.ReadByte()
 	if err != nil {

@@ -85,6 +85,7 @@ func (s *session) runChannelCommand(ctx context.Context, verb string, tokens []s
 	return nil
 }
 
+// listen adds a channel, on which the session gets the notifications that are committed from now on.
 func (s *session) listen(ctx context.Context, channel string) error {
 	l := &s.listener
 	switch _, listens := l.channels[channel]; {
@@ -119,6 +120,8 @@ func (s *session) notified() {
 
 // deliverNotifications sends the notifications that the session has not read yet. It must be outside a
 // transaction.
+// It also starts or stops the server's watch for the session, and ends a session whose unread rows were
+// deleted.
 func (s *session) deliverNotifications() error {
 	l := &s.listener
 	if listens := len(l.channels) > 0; listens != l.watching {
@@ -158,6 +161,8 @@ const nextNotifications = "SELECT rowid, channel, payload, process, began, (SELE
 // maxRemembered bounds the notifications of one transaction among which repeated ones are found.
 const maxRemembered = 1000
 
+// sendNotification marks a row of [nextNotifications] as read. It sends the row if the session was
+// listening on its channel, and its transaction has not sent the same already.
 func (s *session) sendNotification(row builtin.Args) error {
 	l, id := &s.listener, types.Int(row[0])
 	l.read.Store(id)

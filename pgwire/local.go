@@ -62,6 +62,7 @@ func (l *local) receive(m pgproto3.BackendMessage) {
 }
 
 // first returns the first statement of sql with numbered parameters, and the rest.
+// It also completes the session's setup on first use, and refuses what a confined session may not run.
 func (l *local) first(ctx context.Context, sql string) (stmt *statement, text dialect.Numbered, rest string, err error) {
 	l.session.arrival.Add(1)
 	if !l.opened {
@@ -133,6 +134,8 @@ func (l *local) Run(
 
 var changingTags = syntax.NewKeywords("INSERT UPDATE DELETE MERGE")
 
+// run binds and runs one statement, and derives its outcome from the command tag. A COMMIT that rolls back
+// is an error, since the caller sees no tag.
 func (l *local) run(
 	ctx context.Context, stmt *statement, text dialect.Numbered, in storage.SQLStatement, to storage.SQLSink,
 ) (out storage.SQLOutcome, err error) {
@@ -240,6 +243,7 @@ func localError(err error, text dialect.Numbered) error {
 const localAttempts = 5
 
 // Transaction implements [storage.SQLSession].
+// It runs the statements atomically, and tries again after a conflict or a deadlock.
 func (l *local) Transaction(ctx context.Context, all []storage.SQLStatement) (result storage.SQLResult, err error) {
 	if l.Status() != database.TxIdle {
 		return result, &storage.SQLError{State: database.StateInTransaction, Message: "a transaction is open"}
@@ -261,6 +265,7 @@ func (l *local) Transaction(ctx context.Context, all []storage.SQLStatement) (re
 	return result, err
 }
 
+// attempt runs the statements once as a transaction, and buffers their rows.
 func (l *local) attempt(ctx context.Context, all []storage.SQLStatement) (result storage.SQLResult, err error) {
 	if len(all) > 1 {
 		if _, _, err := l.Run(ctx, storage.SQLStatement{SQL: "BEGIN"}, &storage.SQLRows{}); err != nil {
@@ -305,6 +310,7 @@ func (k keptRows) Row(row []storage.SQLValue) error {
 }
 
 // Each implements [storage.SQLSession].
+// It runs each statement as its own transaction, until the buffered rows exceed [maxKept].
 func (l *local) Each(ctx context.Context, all []storage.SQLStatement) ([]storage.SQLResult, []error) {
 	results := make([]storage.SQLResult, len(all))
 	errs := make([]error, len(all))
@@ -375,6 +381,7 @@ func (r *localRows) row(row []storage.SQLValue) error {
 	return r.to.Row(r.values)
 }
 
+// convert returns a stored value other than NULL in the form that [Server.Translate] promises.
 func (r *localRows) convert(v storage.SQLValue, t types.Type) storage.SQLValue {
 	switch {
 	case t.IsInteger():

@@ -94,6 +94,8 @@ func (s *session) start() (*pgproto3.StartupMessage, error) {
 	return nil, errors.New("too many requests before the StartupMessage")
 }
 
+// startTLS answers an SSLRequest. It declines if TLS is not configured or already in use, and otherwise
+// replaces the session's connection.
 func (s *session) startTLS() error {
 	_, already := s.conn.(*tls.Conn)
 	if s.server.cfg.TLS == nil || already {
@@ -155,6 +157,8 @@ func (s *session) authenticate() error {
 	return err
 }
 
+// exchangeSASL runs the SCRAM exchange. On success it sets the session's identity, and watches it so that
+// the session ends with its access.
 func (s *session) exchangeSASL(channel auth.Channel) error {
 	ctx, cancel := context.WithTimeout(s.server.ctx, loginTime)
 	defer cancel()
@@ -238,7 +242,8 @@ func (s *session) openSQL(consistency storage.Consistency) (storage.SQLSession, 
 	return s.server.cfg.Databases.OpenSQL(ctx, s.sqlUser(), s.database, consistency)
 }
 
-// open opens the database.
+// open applies the startup options, checks the user's access and opens the database. The session then
+// appears in pg_stat_activity.
 func (s *session) open() error {
 	consistency := storage.Consistency(s.settings["trivet.consistency"])
 	for _, option := range splitOptions(s.settings["options"]) { // -c trivet.consistency=linearizable

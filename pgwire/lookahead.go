@@ -35,6 +35,8 @@ type lookahead struct {
 var travellingVerbs = syntax.NewKeywords("INSERT UPDATE DELETE SELECT WITH")
 
 // startLookahead reports whether stmt is about to go to another node, and others may go with it.
+// It may translate stmt. If it reports true, it has begun a lookahead, and the caller must call
+// [executor.finishLookahead].
 func (e *executor) startLookahead(stmt *statement) bool {
 	s := e.session
 	follows := s.server.cfg.Follows
@@ -183,6 +185,8 @@ func (p pipeline) statement(name string) *statement {
 	return cmp.Or(p.statements[name], p.e.session.statements[name])
 }
 
+// parse prepares the statement of a Parse for [session.answerFromLookahead], and reports whether it could.
+// An error is left for the message's own turn.
 func (p pipeline) parse(m *pgproto3.Parse) bool {
 	s := p.e.session
 	if len(s.statements)+len(p.statements) >= MaxPrepared || m.Name != "" && p.statement(m.Name) != nil {
@@ -200,6 +204,8 @@ func (p pipeline) parse(m *pgproto3.Parse) bool {
 	return true
 }
 
+// bind makes the portal of a Bind for [session.answerFromLookahead], and reports whether it could. An
+// error is left for the message's own turn.
 func (p pipeline) bind(m *pgproto3.Bind) bool {
 	s := p.e.session
 	stmt := p.statement(m.PreparedStatement)

@@ -24,6 +24,8 @@ func (e *executor) mailViews() func(string) *schema.Table {
 var helpView = storage.MailView{Name: "help", Columns: []storage.MailViewColumn{{Name: "view", Type: "text"},
 	{Name: "name", Type: "text"}, {Name: "type", Type: "text"}, {Name: "meaning", Type: "text"}}}
 
+// mailTable describes a mail view as a table for the binder. exact gives it the types of a postgresql
+// database.
 func mailTable(view storage.MailView, exact bool) *schema.Table {
 	t := &schema.Table{Object: schema.Object{Kind: mailview.Schema, Name: view.Name}, Opaque: true,
 		Strict: exact, Exact: exact}
@@ -39,6 +41,7 @@ func mailTable(view storage.MailView, exact bool) *schema.Table {
 }
 
 // listedMailView implements [catalog.Session.Mail].
+// The catalogue lists the views only for the mail database in PostgreSQL's dialect.
 func (e *executor) listedMailView(name string) *schema.Table {
 	if e.session.database != storage.MailDatabase || !e.session.databaseIsPostgreSQL() {
 		return nil

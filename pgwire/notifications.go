@@ -90,7 +90,8 @@ func (srv *Server) watch(s *session, on bool) {
 	all.listeners[s.database][s] = true
 }
 
-// wakeListeners runs while a database has listeners.
+// wakeListeners polls a database for new notifications, and wakes the sessions that have not read them. It
+// returns when the database has no listeners.
 func (srv *Server) wakeListeners(name string) {
 	tick := time.NewTicker(notificationPoll)
 	defer tick.Stop()

@@ -13,7 +13,8 @@ import (
 	"trivet/storage"
 )
 
-// applyReport applies the effects that a statement's functions had on the session.
+// applyReport records the values that a statement has drawn from sequences, for currval and lastval. r may
+// be nil.
 func (e *executor) applyReport(r *sqlfunc.Report) {
 	if r == nil {
 		return

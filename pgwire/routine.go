@@ -31,7 +31,8 @@ type procedure struct {
 	memory          database.Reservation
 }
 
-// interpret calls f within a transaction.
+// interpret calls f with the session's PL/pgSQL interpreter, which nested calls share. It begins and ends
+// a transaction unless one is open, and hides the mail views meanwhile.
 func (e *executor) interpret(f func(*plpgsql.Interpreter) error) error {
 	if e.procedure != nil {
 		return f(e.procedure.interpreter)
@@ -133,6 +134,8 @@ func (f rowSink) row(values []storage.SQLValue) error {
 }
 
 // Run implements [plpgsql.Host].
+// It runs a statement of the body in the session, and returns the count of its command tag. Errors lose
+// their positions, which are not in the client's text.
 func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error) (int64, error) {
 	stmt, ok := in.Prepared.(*statement)
 	if !ok {
@@ -160,6 +163,7 @@ func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error
 func countOf(tag string) int64 { return types.Int(tag[strings.LastIndexByte(tag, ' ')+1:]) }
 
 // Undoable implements [plpgsql.Host].
+// It runs f in a savepoint, and rolls back to that if f fails.
 func (p *procedure) Undoable(f func() error) error {
 	if err := p.e.do("SAVEPOINT trivet_block"); err != nil {
 		return err
@@ -173,6 +177,8 @@ func (p *procedure) Undoable(f func() error) error {
 }
 
 // End implements [plpgsql.Host].
+// It runs COMMIT or ROLLBACK and begins a new transaction. It refuses to end one that the procedure has
+// not begun.
 func (p *procedure) End(verb string) error {
 	if !p.ownsTransaction {
 		return plpgsql.ErrTermination
@@ -187,6 +193,7 @@ func (p *procedure) End(verb string) error {
 }
 
 // Explain implements [plpgsql.Host].
+// It converts an error to the form that an exception handler sees.
 func (p *procedure) Explain(err error) *pgsql.Error {
 	if e, ok := err.(*pgsql.Error); ok {
 		return e
@@ -202,6 +209,7 @@ func (p *procedure) Notify(notice sqlfunc.Notice) { p.e.session.raise(notice) }
 func (p *procedure) Reserve(bytes int64) error { return p.memory.Take(bytes) }
 
 // Err implements [plpgsql.Host].
+// It returns an error once the statement is cancelled or out of time.
 func (p *procedure) Err() error {
 	if cause, ok := errors.AsType[*storage.SQLError](context.Cause(p.e.ctx)); ok {
 		return cause

@@ -26,6 +26,7 @@ func (e *executor) noteDrawn(stmt *statement, tag string, done storage.SQLOutcom
 }
 
 // LastValue implements [catalog.Sequences].
+// It returns currval of q, or lastval if q is nil.
 func (e *executor) LastValue(q *schema.Sequence) (int64, error) {
 	switch {
 	case e.drawn.of == "", q != nil && e.drawn.of != cmp.Or(q.Table, q.Name):

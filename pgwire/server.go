@@ -156,6 +156,8 @@ func (srv *Server) Serve(l net.Listener) error {
 	}
 }
 
+// accept starts the session of a connection. One beyond the limit starts too, so that its client gets an
+// error at login.
 func (srv *Server) accept(conn net.Conn) {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()

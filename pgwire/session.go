@@ -404,6 +404,7 @@ func (s *session) sendReady() error {
 }
 
 // fail tells the client of an error (ErrorResponse).
+// It also fails the open transaction and forgets the lookahead.
 func (s *session) fail(err error) {
 	s.ahead = lookahead{}
 	s.abort()

@@ -47,6 +47,8 @@ var defaults = map[string]string{
 	"trivet.consistency": "session", "trivet.dialect": string(pgsql.Mixed), "in_hot_standby": "off",
 }
 
+// allSettings returns all settings as SHOW reports them: the defaults, overridden by the session's values
+// and then by those that the server fixes.
 func (s *session) allSettings() map[string]string {
 	all := maps.Clone(defaults)
 	if s.databaseIsPostgreSQL() {
@@ -179,6 +181,7 @@ func (s *session) set(tokens []syntax.Token) error {
 }
 
 // configure changes a setting. A local change lasts until the transaction ends.
+// A change of trivet.consistency replaces the session of storage.
 func (s *session) configure(name, value string, local bool) (err error) {
 	key := strings.ToLower(name)
 	if key == "timezone" {
@@ -241,6 +244,7 @@ func (s *session) configure(name, value string, local bool) (err error) {
 	return nil
 }
 
+// checkSetting refuses an invalid statement_timeout or trivet.dialect, and accepts all other settings.
 func checkSetting(name, value string) (err error) {
 	dialects := []pgsql.Dialect{"", pgsql.Mixed, pgsql.PostgreSQL, pgsql.SQLite}
 	if name == "statement_timeout" {

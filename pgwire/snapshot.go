@@ -35,6 +35,8 @@ func (e *executor) declaresSnapshots() (bool, error) {
 
 // snapshotIsolated reports whether the open transaction has a snapshot on the leader. One that is
 // READ ONLY stays on its node, where it reads the same.
+// Above READ COMMITTED, the first call in a transaction decides between snapshot isolation and validated
+// reads, and records that in e.tx.
 func (e *executor) snapshotIsolated() bool {
 	if isolationLevels[e.session.isolation()] || e.session.sql.Status() == database.TxIdle {
 		return false

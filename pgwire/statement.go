@@ -175,7 +175,8 @@ func (e *executor) translate(stmt *statement) (*translation, error) {
 	return e.translateWith(e.read, stmt)
 }
 
-// translateWith is like translate, and makes its first attempt with read.
+// translateWith returns the cached translation of a statement, or makes one with read and caches it if it
+// is short. After an error it tries once more if the schema has changed.
 func (e *executor) translateWith(read func(*statement) (*translation, error), stmt *statement) (*translation, error) {
 	if t := e.translations[stmt.Text]; e.isCurrent(t) && slices.Equal(t.declaredParams, stmt.declaredParams) {
 		return t, nil
@@ -206,6 +207,8 @@ var (
 )
 
 // read parses and binds a statement, bypassing the cache of translations.
+// Outside postgresql databases, a statement with a syntax error is left for SQLite to judge. A definition
+// is only parsed.
 func (e *executor) read(stmt *statement) (t *translation, err error) {
 	t = &translation{Plan: bind.Plan{SQL: stmt.Text}, dialect: e.dialect(), zone: e.Zone(),
 		declaredParams: stmt.declaredParams}
@@ -376,6 +379,7 @@ var errResultTypeChanged = &storage.SQLError{State: "0A000", Message: "cached pl
 	Hint: "the schema has changed: prepare the statement again"}
 
 // ensureTranslated translates a statement again if it was translated for another schema, dialect or time zone.
+// It fails if the result columns of a prepared statement would change.
 func (e *executor) ensureTranslated(stmt *statement) (err error) {
 	if e.isCurrent(stmt.translation) {
 		return nil

@@ -40,6 +40,8 @@ func (s *stream) begin(columns []bind.Column) error {
 	return nil
 }
 
+// row sends a DataRow. It instead passes the row to a local sink, or holds it if it exceeds the limit of
+// Execute.
 func (s *stream) row(row []storage.SQLValue) (err error) {
 	if s.local != nil {
 		return s.local.row(row)
@@ -150,6 +152,8 @@ func description(columns []bind.Column, formats []int16) pgproto3.BackendMessage
 	return &pgproto3.RowDescription{Fields: fields}
 }
 
+// formatOf returns the format of value i. In Bind, no code means text, and a single one applies to all
+// values.
 func formatOf(formats []int16, i int) int16 {
 	switch {
 	case len(formats) == 1:

@@ -125,6 +125,8 @@ func (s *session) settleTemporary() {
 	}
 }
 
+// endTemporary empties or drops the temporary tables that have ON COMMIT, and drops the copies that
+// migrations have left.
 func (e *executor) endTemporary() error {
 	t := &e.temporary
 	current, err := e.Schema()
@@ -173,6 +175,8 @@ func (s *session) sweep() {
 	}
 }
 
+// dropAbandoned drops the temporary objects of each prefix whose lease it can take, which shows that their
+// session has ended.
 func (e *executor) dropAbandoned() error {
 	rows, err := e.session.sql.Inspect(e.ctx, storage.SQLStatement{Args: []any{schema.TemporaryPrefix},
 		SQL: `SELECT DISTINCT substr(name, 1, length(?1) + instr(substr(name, length(?1) + 1), '_'))

@@ -27,6 +27,7 @@ type transaction struct {
 }
 
 // inTransaction adds the state of the session and its transaction to a statement.
+// If no transaction is open, it first resets e.tx for the next.
 func (e *executor) inTransaction(in storage.SQLStatement) storage.SQLStatement {
 	c := &e.tx.context
 	c.Received = time.Now().UnixMicro()

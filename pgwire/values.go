@@ -62,6 +62,8 @@ func appendInt(into []byte, n int64, t types.Type) []byte {
 	return append(into, all[8-t.Info().Size:]...)
 }
 
+// appendBinary appends a value other than NULL in PostgreSQL's binary format. If fits is false, the value
+// does not have the type, and the bytes must not be used.
 func appendBinary(into []byte, v storage.SQLValue, t types.Type) (_ []byte, fits bool) {
 	switch {
 	case t.Is(types.Char) && t.IsExact():
@@ -143,6 +145,8 @@ func appendNetwork(into []byte, text string, t types.Type) ([]byte, bool) {
 // infinity returns the binary form of the type's infinity. Its complement is -infinity.
 func infinity(t types.Type) int64 { return math.MaxInt64 >> (64 - 8*t.Info().Size) }
 
+// binaryTime returns the number that stands for a time in the binary format: days since 2000 for a date,
+// and otherwise microseconds since then or since midnight. It reports whether v is valid.
 func binaryTime(v storage.SQLValue, t types.Type) (int64, bool) {
 	at, ok := t.Moment(v)
 	midnight := at.Truncate(24 * time.Hour)
@@ -173,6 +177,8 @@ func appendField(into []byte, v storage.SQLValue, t types.Type) (_ []byte, err e
 	return into, err
 }
 
+// appendArray appends the binary form of an array, and reports whether its elements fit their type. The
+// header is completed afterwards; an empty array has no dimensions.
 func appendArray(into []byte, v storage.SQLValue, element types.Type) ([]byte, bool) {
 	start, count := len(into), 0
 	for _, n := range []uint32{1, 0, clientOID(element), 0, 1} { // dimensions, NULLs, type, length, origin
@@ -237,6 +243,7 @@ func readInt(data []byte) int64 {
 	return n
 }
 
+// decodeBinary converts a value from PostgreSQL's binary format to its stored form.
 func decodeBinary(data []byte, t types.Type) (storage.SQLValue, error) {
 	switch size := int(t.Info().Size); {
 	case !t.Known(), t.IsText(), t.Is(types.JSON, types.Byte, types.CIText):
@@ -287,6 +294,7 @@ func decodeBinary(data []byte, t types.Type) (storage.SQLValue, error) {
 	return decodeByText(data, t)
 }
 
+// decodeTime is the reverse of [binaryTime].
 func decodeTime(n int64, t types.Type) (storage.SQLValue, error) {
 	switch {
 	case n == infinity(t):
@@ -300,6 +308,7 @@ func decodeTime(n int64, t types.Type) (storage.SQLValue, error) {
 	return t.Stored(time.UnixMicro(epoch + n).UTC())
 }
 
+// decodeArray is the reverse of [appendArray]. A header of 12 bytes alone is an empty array.
 func decodeArray(data []byte, t types.Type) (storage.SQLValue, error) {
 	const head = 20 // bytes, with one dimension
 	switch {

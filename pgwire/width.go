@@ -55,6 +55,7 @@ const floatBits = 54
 
 // checkWidth handles a value that is too large for a column reported as int4. The text format can
 // carry it; the binary format fails.
+// Either way the column is marked as wide, so later statements report int8.
 func (s *session) checkWidth(c bind.Column, v storage.SQLValue, format int16) error {
 	if c.Width == nil || !exceeds(v, 32) {
 		return nil

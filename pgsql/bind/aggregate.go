@@ -11,6 +11,7 @@ import (
 
 var statistics = syntax.NewKeywords("stddev stddev_samp stddev_pop variance var_samp var_pop")
 
+// statistic binds a standard deviation or a variance, and reports whether the call is one.
 func (b *binder) statistic(c invocation) (value, bool) {
 	if !statistics.Has(c.name) || len(c.args) != 1 {
 		return value{}, false

@@ -9,6 +9,8 @@ import (
 	"trivet/pgsql/types"
 )
 
+// arithmetic binds an arithmetic or bitwise operator under loose typing, given its bound operands. A
+// result without a type leaves the expression to SQLite.
 func (b *binder) arithmetic(n *syntax.Binary, x, y value) value {
 	if x.Is(types.JSONB) && n.Op == "-" && x.isStrict() {
 		if y.IsArray() {
@@ -127,6 +129,7 @@ func (b *binder) rounded(n syntax.Node, t types.Type) value {
 	return value{Type: t}
 }
 
+// temporal reports whether v is a date, a time or an interval that needs calendar arithmetic.
 func (v value) temporal() bool {
 	return (v.IsMoment() || v.Is(types.Time, types.Interval)) && v.Rigor != types.Counted
 }

@@ -244,6 +244,8 @@ func (b *binder) root() (err error) {
 	return nil
 }
 
+// statement binds a statement, in steps if SQLite cannot run it as one. It returns the result columns, or
+// nil if there are none or they are unknown.
 func (b *binder) statement(n syntax.Node) []column {
 	if b.parsedAsPostgreSQL() && !b.stored &&
 		(pgrewrite.NeedsSteps(n) || b.merging || b.mayLeaveBounds(n) || b.mayReferAhead(n) || b.accesses.needSteps()) {

@@ -63,6 +63,8 @@ func (c invocation) arg(i int) value {
 	return value{node: syntax.Span{}}
 }
 
+// invocation binds the arguments and clauses of a call, and removes the schema from its name. It also
+// records in the scope whether the call is an aggregate or a window function.
 func (b *binder) invocation(n *syntax.Call) invocation {
 	c := invocation{Call: n, name: strings.ToLower(n.Name.Name), args: b.exprs(n.Args)}
 	c.name = b.rules.functionName(c.name)
@@ -119,6 +121,8 @@ var (
 )
 
 // bySignature binds a call that needs only argument types and perhaps another name.
+// It tries session values, SQLite's functions, package builtin and the catalogue. Loose typing leaves any
+// other function to SQLite, without a type.
 func (b *binder) bySignature(c invocation) types.Type {
 	b.rules.checkFunction(c)
 	if other, ok := synonyms[c.name]; ok {
@@ -154,6 +158,8 @@ func (b *binder) bySignature(c invocation) types.Type {
 	return types.Type{}
 }
 
+// native binds a call of one of SQLite's own functions, and returns its type. Arguments that keywords
+// separate, as in position(a IN b), become a plain list.
 func (b *binder) native(c invocation, signature builtin.Signature) types.Type {
 	t := b.apply(c, signature, b.derived(types.Any, c.args...).Rigor)
 	if c.Keywords {
@@ -185,6 +191,8 @@ func (b *binder) builtin(c invocation, name string) value {
 }
 
 // apply coerces the arguments to a signature, and returns the result type.
+// T in the signature stands for the common type of the arguments that have it. A wrong number of arguments
+// aborts.
 func (b *binder) apply(c invocation, signature builtin.Signature, rigor types.Rigor) types.Type {
 	if !signature.Takes(len(c.args)) {
 		b.check(c, pgsql.Errorf("42883", "wrong number of arguments to function %s()", c.name))

@@ -15,6 +15,8 @@ import (
 var affinities = []types.OID{types.Unknown, types.Int2, types.Int4, types.Int8, types.Float4,
 	types.Float8, types.Numeric, types.Text, types.Varchar, types.Char}
 
+// cast binds CAST(x AS t) or x::t. The special forms come first, because each binds the operand in its own
+// way.
 func (b *binder) cast(n *syntax.Cast) value {
 	if v, ok := b.nestedArray(n); ok {
 		return v
@@ -32,6 +34,8 @@ func (b *binder) cast(n *syntax.Cast) value {
 	return b.rulesFor(types.Named(n.Type.Name)).plainCast(n)
 }
 
+// plainCast binds a cast that is none of the special forms of [binder.cast]. A CAST that is valid in both
+// dialects keeps SQLite's meaning, unless the session, the operand or the type calls for PostgreSQL's.
 func (b looseTyping) plainCast(n *syntax.Cast) value {
 	v := b.expr(n.X)
 	to := types.Named(n.Type.Name)
@@ -85,6 +89,8 @@ func (b looseTyping) bitCast(n *syntax.Cast, v value, to types.Type) value {
 	return value{Type: to, name: cmp.Or(v.name, to.Info().Name)}
 }
 
+// isEnum reports whether a name means a user's enum. t is the built-in type of that name, which comes
+// first if it is known.
 func (b *binder) isEnum(name string, t types.Type) bool {
 	return !t.Known() && pgsql.Must(b.Schema.Enum(name)) != nil
 }
@@ -92,7 +98,8 @@ func (b *binder) isEnum(name string, t types.Type) bool {
 // convert casts a value.
 func (b *binder) convert(v value, to types.Type) value { return b.rulesFor(to).castValue(v, to) }
 
-// castValue uses plain SQLite expressions where they give the same result.
+// castValue rewrites a bound value as an explicit cast does. It converts a constant at once, and uses
+// plain SQLite expressions where they give the same result.
 func (b looseTyping) castValue(v value, to types.Type) value {
 	if to.Is(types.Numeric) {
 		v = b.number(v)

@@ -158,6 +158,7 @@ func mayRead(tables []*schema.Table, t *schema.Table) bool {
 }
 
 // into returns the named columns of t as the destination of a query.
+// It also quotes the names that SQLite reserves.
 func (b *binder) into(t *schema.Table, names []*syntax.Name) destination {
 	to := destination{table: t}
 	for _, name := range names {
@@ -189,6 +190,8 @@ func (b *binder) store(values []value, t *schema.Table, c *schema.Column) {
 	}
 }
 
+// assignment binds one item of SET: a column, a part of one, or a list of columns. earlier has the items
+// before it, which may have assigned other parts of the same column.
 func (b *binder) assignment(a syntax.Assignment, t *schema.Table, earlier []syntax.Assignment) {
 	if sub, ok := a.X.(*syntax.Subquery); ok && len(a.Columns) > 1 {
 		to := b.into(t, a.Columns)
@@ -230,6 +233,7 @@ func (b *binder) valueSoFar(name string, earlier []syntax.Assignment) string {
 }
 
 // withElement returns the new value of a column of which an assignment changes one element or field.
+// old is the SQL of the column before that. The assignment is rewritten to one of the whole column.
 func (b *binder) withElement(a syntax.Assignment, c *schema.Column, old string, element value) value {
 	if field, ok := a.Index.(*syntax.Field); ok && field.X == nil {
 		b.Replace(a.X, exactTyping{b}.withField(old, c.Type, field, element))
@@ -279,6 +283,8 @@ func (b *binder) updatedKeys(n *syntax.Change, target *relation, keys []string) 
 	return sql
 }
 
+// conflictTarget binds the keys of ON CONFLICT. SQLite has no ON CONSTRAINT, so that becomes the keys of
+// the named index.
 func (b *binder) conflictTarget(n *syntax.Change, t *schema.Table) {
 	for _, key := range n.Keys {
 		b.expr(key.X)

@@ -79,6 +79,8 @@ func (b *binder) suppliedDefaults(t *schema.Table, given []*schema.Column) ([]*s
 	return columns, strings.Join(values, ", ")
 }
 
+// isRowID reports whether a column of a postgresql database is the key that SQLite stores as the rowid.
+// SQLite would replace a NULL in it by a new number. c may be nil.
 func isRowID(c *schema.Column) bool { return c != nil && c.Position > 0 && c.Declared == "INTEGER" }
 
 // requireKey is [schema.Table.RequireKey], unless a trigger may still supply the key.
@@ -90,6 +92,8 @@ func requireKey(sql string, t *schema.Table, c *schema.Column) string {
 }
 
 // applyColumnRules applies the rules of a column to a value that the statement gives it, once that is bound.
+// A column that is generated always refuses the value, OVERRIDING USER VALUE replaces it by the default,
+// and a rowid gets a check for NULL.
 func (b *binder) applyColumnRules(v value, t *schema.Table, c *schema.Column) {
 	word, _ := v.node.(*syntax.Literal)
 	switch {
@@ -109,7 +113,8 @@ func (b *binder) applyColumnRules(v value, t *schema.Table, c *schema.Column) {
 	}
 }
 
-// target prepares the table of a change.
+// target records the table of a change and translates its name. It refuses materialized views, sequences
+// and, under PostgreSQL's rules, views without triggers.
 func (b *binder) target(n *syntax.Change, t *schema.Table) {
 	b.overriding = n.Overriding
 	b.changing = t
@@ -140,6 +145,7 @@ func (b *binder) translateName(n, alias *syntax.Name, t *schema.Table) {
 }
 
 // viewColumns returns the columns of a view in a postgresql database.
+// It binds the view's source and caches the result, with the SQL if [binder.inlineView] will need that.
 func (b *binder) viewColumns(t *schema.Table) []column {
 	b.views[t] = nested(b, t.Source, func(inner *binder) (v view) {
 		inner.stored = true
@@ -163,7 +169,8 @@ func (b *binder) viewColumns(t *schema.Table) []column {
 	return b.views[t].columns
 }
 
-// domainCast binds a cast to a domain.
+// domainCast binds a cast to a domain, and reports whether the type is one. It casts to the base type, and
+// adds SQL that checks the constraints of the domain and of those beneath it.
 func (b *binder) domainCast(n *syntax.Cast) (v value, ok bool) {
 	if !b.databaseIsPostgreSQL() || routine.Builtin(b.Schema, n.Type.Name).Known() {
 		return v, false

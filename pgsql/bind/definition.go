@@ -139,6 +139,7 @@ func Columns(s *schema.Schema, t *schema.Table) []Column {
 	return columns
 }
 
+// boundColumns is [Columns] without the fallback: it returns the error of a view that cannot be bound.
 func boundColumns(s *schema.Schema, t *schema.Table) (_ []Column, err error) {
 	defer pgsql.Recover(&err)
 	b := newBinder(&syntax.Tree{}, Env{Schema: s})

@@ -136,7 +136,9 @@ func (b *binder) checkCopies(n syntax.Node) {
 	}
 }
 
-// shieldEffects applies to each expression that has just been bound.
+// shieldEffects keeps the calls with effects in an expression that has just been bound from running more
+// or less often than in PostgreSQL. It records built-in calls, rewrites AND and OR, and refuses the forms
+// that it cannot correct.
 func (b *binder) shieldEffects(n syntax.Node) {
 	if c, ok := n.(*syntax.Call); ok {
 		b.noteBuiltin(c)

@@ -59,6 +59,8 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	return v
 }
 
+// exprs binds a list of expressions. The list may come from a window's definition, so it also converts
+// those that are offsets of a frame.
 func (b *binder) exprs(nodes []syntax.Node) []value {
 	values := make([]value, len(nodes))
 	for i, n := range nodes {
@@ -82,8 +84,11 @@ func (b *binder) row(n *syntax.Row) value {
 	return v
 }
 
+// condition binds an expression that must be boolean.
 func (b *binder) condition(n syntax.Node) { b.requireBoolean(b.expr(n), "a condition") }
 
+// literal binds a constant, and respells the forms that SQLite cannot read. A string or NULL stays open
+// until its context gives it a type.
 func (b *binder) literal(n *syntax.Literal) value {
 	if n.Text != b.tree.Text(n) || n.Kind == syntax.String && n.Text[0] != '\'' {
 		b.Replace(n, n.Text)
@@ -103,6 +108,7 @@ func (b *binder) literal(n *syntax.Literal) value {
 	return value{open: true}
 }
 
+// binaryLiteral binds X'…', which is a BLOB in SQLite.
 func (b looseTyping) binaryLiteral(*syntax.Literal) value {
 	return value{Type: b.sharedType(types.Bytea), neutral: true}
 }
@@ -115,6 +121,7 @@ func (b looseTyping) numberLiteral(_ syntax.Node, written string) value {
 	return value{Type: b.numberType(number, written), constant: number, neutral: true}
 }
 
+// among binds IN or BETWEEN.
 func (b looseTyping) among(n *syntax.Among) value {
 	values := append([]value{b.expr(n.X)}, b.exprs(n.List)...)
 	v := b.derived(types.Bool, values...)
@@ -129,6 +136,7 @@ func (b looseTyping) field(n *syntax.Field) value {
 	return value{Type: integer, name: n.Name}
 }
 
+// param binds a parameter. It is open unless the client or an earlier use has given it a type.
 func (b *binder) param(n *syntax.Param) value {
 	if b.tree.Text(n) == "?" { // number it, because the rewrite may repeat or reorder it
 		b.Replace(n, "?"+strconv.Itoa(n.Number))
@@ -155,6 +163,8 @@ func (b *binder) caseExpr(n *syntax.Case) value {
 	return b.rules.caseResult(n, results)
 }
 
+// caseResult converts the bound results of a CASE to their common type, and returns the value of the
+// whole.
 func (b looseTyping) caseResult(_ *syntax.Case, results []value) value {
 	for i, v := range results { // literals alone would get SQLite's semantics
 		if b.untypedIsPostgreSQL() && v.neutral && !v.open && !v.isParam() {
@@ -174,6 +184,8 @@ func (b looseTyping) caseResult(_ *syntax.Case, results []value) value {
 	return v
 }
 
+// subquery binds a query in an expression: EXISTS, ARRAY, or one that stands for a value or a set. Several
+// columns become the fields of a row.
 func (b *binder) subquery(n *syntax.Subquery) (v value) {
 	if b.seeksOtherLocks(n) {
 		b.Replace(n, "(0 = 1)")
@@ -210,6 +222,7 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 // maxArguments is the most arguments that are passed to a SQLite function.
 const maxArguments = 100
 
+// array binds ARRAY[…] as a JSON array. Too many elements for one call are aggregated from VALUES.
 func (b looseTyping) array(n *syntax.Array) value {
 	elements := b.exprs(n.Items)
 	t := b.unify(elements)
@@ -228,6 +241,8 @@ func (b looseTyping) array(n *syntax.Array) value {
 	return value{Type: t.Unsized().Array(), name: "array"}
 }
 
+// subscript binds x[i] of JSON, a name or an array. The catalogue's vectors count from 0, and other arrays
+// from 1.
 func (b looseTyping) subscript(n *syntax.Subscript) value {
 	x, index := b.expr(n.X), b.expr(n.Index)
 	if x.IsJSON() {
@@ -247,6 +262,8 @@ func (b looseTyping) subscript(n *syntax.Subscript) value {
 	return value{Type: x.Element(), name: x.name}
 }
 
+// slice binds x[low:high], where either bound may be missing. The catalogue's vectors count from 0, so
+// their bounds are shifted.
 func (b *binder) slice(n *syntax.Slice) value {
 	x := b.expr(n.X)
 	bounds := []string{"0", strconv.Itoa(types.MaxElements)}

@@ -39,6 +39,8 @@ func (b *binder) fenceSource(s *syntax.Source, r *relation) {
 	}
 }
 
+// writeFence replaces the source of r by its fence, with a condition inside. Each call starts from the
+// original SQL, so it replaces the earlier condition.
 func (b *binder) writeFence(r *relation, condition string) {
 	f := r.fence
 	if b.scope.joins && b.scope.repeats { // SQLite would compute it again for each row of the join

@@ -26,6 +26,7 @@ type filter struct {
 //
 // SQLite's RETURNING sees only the changed table. If it needs others, the join is computed first,
 // as the CTE pg_joined, in which RETURNING looks up each row.
+// The columns of the joined tables are changed to refer to that CTE.
 func (b *binder) filter(c *change, target *relation) *filter {
 	n := c.Change
 	f := &filter{target: target, Filter: pgrewrite.Filter{Alias: target.name, Where: "true"}}
@@ -98,6 +99,7 @@ func (b *binder) where(c *change, f *filter, condition syntax.Node) {
 func (r *relation) hasRowIDs() bool { return r.table != nil && r.table.Kind == "table" }
 func (r *relation) rowID() string   { return syntax.QuoteName(r.name) + "." + pgrewrite.RowID }
 
+// assignsKey reports whether SET assigns an integer primary key, which may change the rowid of a row.
 func assignsKey(n *syntax.Change, target *relation) bool {
 	key := target.table.Key()
 	return key != nil && key.Type.IsInteger() && pgrewrite.Assigns(n, key.Name)

@@ -13,6 +13,8 @@ import (
 // This file binds the functions whose SQL or type depends on their arguments. Each on… method
 // reports whether it has handled the call.
 
+// onNumbers binds the functions and aggregates of numbers and intervals under loose typing, and reports
+// whether it has handled the call.
 func (b *binder) onNumbers(c invocation) (value, bool) {
 	x := c.arg(0)
 	number := func() value { return b.coerce(x, b.sharedType(types.Numeric)) }
@@ -97,6 +99,8 @@ func (b *binder) sumOrAverage(c invocation, x value) value {
 	return value{}
 }
 
+// round binds round(x[, places]). A strict float rounds halves to even, as in PostgreSQL, and a numeric
+// gets its scale from constant places.
 func (b *binder) round(c invocation, x value) value {
 	places := b.coerce(c.arg(1), b.sharedType(types.Int4))
 	switch {
@@ -122,6 +126,8 @@ var (
 	onlyStrings = regexp.MustCompile(`^([^%]|%%|%-?\d*s)+$`)
 )
 
+// onTexts binds the functions of text under loose typing, and a few others such as pg_typeof. It may
+// convert arguments and still report false, which leaves the call itself to [binder.bySignature].
 func (b *binder) onTexts(c invocation) (value, bool) {
 	x := c.arg(0)
 	switch c.name {
@@ -177,6 +183,8 @@ func (b *binder) onTexts(c invocation) (value, bool) {
 	return value{}, false
 }
 
+// substring binds substring or substr as a match of a regular expression, as PostgreSQL's function of
+// positions, or as SQLite's, which counts negative positions from the end.
 func (b *binder) substring(c invocation) value {
 	x, from := c.arg(0), c.arg(1)
 	asPostgreSQL := (c.Keywords || b.sessionIsPostgreSQL()) && !x.Is(types.Bytea)
@@ -195,6 +203,8 @@ func (b *binder) substring(c invocation) value {
 	return b.derived(types.Text, x)
 }
 
+// onTimes binds the functions of dates and times under loose typing, and reports whether it has handled
+// the call. For age with two arguments it only converts those to local time.
 func (b *binder) onTimes(c invocation) (value, bool) {
 	switch c.name {
 	case "now", "transaction_timestamp", "statement_timestamp", "clock_timestamp",
@@ -254,6 +264,8 @@ func (b *binder) truncate(c invocation) value {
 // fractions gives the scale of the time fields that have a fractional part.
 var fractions = map[string]int32{"epoch": 6, "second": 6, "millisecond": 3}
 
+// extract binds EXTRACT and date_part under loose typing. With a lenient operand a whole field is an
+// integer and any other a float; otherwise the types are PostgreSQL's.
 func (b *binder) extract(c invocation) value {
 	x := c.arg(1)
 	function := "date_part"
@@ -305,6 +317,8 @@ var constructors = map[string]string{
 	"json_agg": "json_group_array", "json_object_agg": "json_group_object",
 }
 
+// onDocuments binds array_agg, the functions that build JSON and the bounds of vectors under loose typing.
+// It reports whether it has handled the call.
 func (b *binder) onDocuments(c invocation) (value, bool) {
 	name := strings.Replace(c.name, "jsonb", "json", 1)
 	t := jsonb
@@ -380,6 +394,8 @@ func (b *binder) document(v value) string {
 	return b.asJSON(b.sql(v), v.Type)
 }
 
+// asJSON returns the SQL that passes a value of type t to SQLite's JSON functions. json() keeps them from
+// quoting a document as a string.
 func (b *binder) asJSON(sql string, t types.Type) string {
 	switch {
 	case t.IsJSON():

@@ -38,6 +38,8 @@ type compound struct {
 	sql string
 }
 
+// use records a reference to a column of r. [binder.checkGroups] later checks those in the clauses that
+// see groups.
 func (s *scope) use(at syntax.Span, r *relation, c *column) {
 	s.lastUse = at.From
 	if s.outputs {
@@ -70,7 +72,8 @@ var postgreSQLAggregates = syntax.NewKeywords(`array_agg avg bit_and bit_or bit_
 	min regr_avgx regr_avgy regr_count regr_intercept regr_r2 regr_slope regr_sxx regr_sxy regr_syy
 	stddev stddev_pop stddev_samp string_agg sum var_pop var_samp variance`)
 
-// noteGrouping records an expression that has just been bound.
+// noteGrouping records an expression that has just been bound if it is an aggregate, or may repeat a key
+// of GROUP BY. It refuses a window function in a clause that sees single rows.
 func (b *binder) noteGrouping(v value) {
 	if !b.hasExactTypes() {
 		return
@@ -90,6 +93,8 @@ func (b *binder) noteGrouping(v value) {
 }
 
 // noteAggregate assigns an aggregate to the innermost query whose columns it uses.
+// Those columns then need no grouping. It refuses an aggregate within another, or in a clause such as
+// WHERE.
 func (b *binder) noteAggregate(c *syntax.Call) {
 	owner := b.scope
 	for s := owner; s != nil && !within(owner.lastUse, c); s = s.outer {
@@ -206,6 +211,7 @@ func (b *binder) normalForm(sql string) string {
 }
 
 // checkGroups refuses a column that has no single value in a group.
+// With grouping sets it works only in the first pass, where it also records their masks.
 func (b *binder) checkGroups(n *syntax.Select, s *scope) {
 	if !b.hasExactTypes() || !s.hasKeys && !s.aggregated && n.Having == nil || n.Sets != nil && b.probed == nil {
 		return

@@ -145,8 +145,9 @@ func implicitColumns(n *syntax.Change, t *schema.Table) []*schema.Column {
 	return columns
 }
 
-// omittedDefaults returns the unlisted columns whose default depends on the session's time zone, and the
-// SQL list of their values.
+// omittedDefaults returns the unlisted columns whose defaults SQLite cannot supply, and the SQL list of
+// their values. Outside postgresql databases, those are the defaults that depend on the session's time
+// zone.
 func (b *binder) omittedDefaults(t *schema.Table, given []*schema.Column) ([]*schema.Column, string) {
 	if t.Slots > 0 {
 		return b.suppliedDefaults(t, given)

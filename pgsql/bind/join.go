@@ -187,6 +187,7 @@ func (b *binder) commonNames(left, right []match) (names []string) {
 }
 
 // joinColumn returns the column that USING names on one side of a join.
+// It aborts if the name is missing, ambiguous or repeated.
 func (b *binder) joinColumn(s *syntax.Source, side []match, name string) match {
 	b.spend(len(side))
 	named := func(m match) bool { return m.name == name }

@@ -77,6 +77,7 @@ func (b *binder) checkLocked(l syntax.Locking, s *scope) {
 }
 
 // lockedTable returns the name of a source's table as a literal, or "" if it has no rows to lock.
+// It refuses a view.
 func (b *binder) lockedTable(s *syntax.Source) string {
 	name, ok := s.Table.(*syntax.Name)
 	if !ok || b.commonTable(name) != nil {

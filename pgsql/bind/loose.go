@@ -39,6 +39,8 @@ var borrowed = syntax.NewKeywords(`to_date to_number sha224 sha256 sha384 sha512
 	json_extract_path_text jsonb_exists jsonb_exists_any jsonb_exists_all
 	hashtextextended levenshtein similarity ~<~ ~<=~ ~>~ ~>=~ ^@ #- SIMILAR`)
 
+// usesFunction reports whether to look for a function in package pgfunc. Loose typing does so only for the
+// names and forms that it lacks itself.
 func (b looseTyping) usesFunction(c invocation) bool {
 	x := c.arg(0)
 	switch {
@@ -64,10 +66,13 @@ func (b looseTyping) usesClockWord(name string) bool {
 	return b.parsedAsPostgreSQL() && name == "current_timestamp"
 }
 
+// argument gives an open argument the type of its parameter in package pgfunc, or text if that has none.
 func (b looseTyping) argument(v value, p pgfunc.Param) value {
 	return b.coerce(v, types.Of(cmp.Or(p.Type.OID, types.Text)))
 }
 
+// resultOf replaces n by sql, which calls an overload of package pgfunc, and converts the result to its
+// loose stored form.
 func (b looseTyping) resultOf(n syntax.Node, m pgfunc.Match, sql string) value {
 	t := types.Of(m.Result(0).Type.OID)
 	if t.Is(types.Numeric) { // it is stored as a number
@@ -76,6 +81,8 @@ func (b looseTyping) resultOf(n syntax.Node, m pgfunc.Match, sql string) value {
 	return b.replaceTyped(n, sql, t)
 }
 
+// recordColumn returns c with the SQL that collects its values from an array of JSON objects. A numeric is
+// read as a float, since loose typing stores it as a number.
 func (b looseTyping) recordColumn(objects string, c column) column {
 	stored := c.Type
 	if stored.Is(types.Numeric) {

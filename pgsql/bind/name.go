@@ -21,6 +21,7 @@ type match struct {
 }
 
 // lookup finds a column. certain is false if a table with unknown columns might have it.
+// It searches from the innermost scope outwards, and aborts if the name is ambiguous.
 func (b *binder) lookup(n *syntax.Name) (found match, certain bool) {
 	certain = true
 	table := b.qualifier(n.Span, n.Qualifier)
@@ -43,6 +44,8 @@ func (b *binder) lookup(n *syntax.Name) (found match, certain bool) {
 }
 
 // matchInRelation returns the match for a name after a further relation is considered.
+// found is the match so far. A visible column replaces a hidden one, and two visible ones abort as
+// ambiguous. ctid means the rowid.
 func (b *binder) matchInRelation(n *syntax.Name, found, next match) match {
 	columns := next.relation.columns
 	b.spend(len(columns))

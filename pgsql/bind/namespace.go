@@ -51,6 +51,7 @@ func (b *binder) withStoredType(n *syntax.Cast) *syntax.Cast {
 func (b *binder) callersSchema() *schema.Schema { return cmp.Or(b.caller, b.Schema) }
 
 // typeLabel returns the name of a user's type, with its schema unless the search path finds it.
+// It records that the translation depends on that path.
 func (b *binder) typeLabel(stored string) string {
 	b.usesPath = b.usesPath || stored != ""
 	if bare := namespace.Bare(stored); bare == "" || routine.StoredType(b.callersSchema(), bare) == stored {
@@ -94,6 +95,7 @@ func (b *binder) hasNamesake(r *relation) bool {
 }
 
 // qualifier returns the written name of the table in table.column or table.*.
+// In schema.table.column, which has five tokens, the name includes the schema.
 func (b *binder) qualifier(n syntax.Span, table string) string {
 	if n.To-n.From < 5 || !b.hasSchema(b.tree.Tokens[n.To-5].Folded()) {
 		return table

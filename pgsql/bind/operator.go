@@ -17,12 +17,16 @@ func (b *binder) replaceTyped(n syntax.Node, sql string, t types.Type) value {
 	return value{Type: t}
 }
 
+// undefined aborts because no operator takes these operands. It has a result only so that callers can
+// return it.
 func (b *binder) undefined(n *syntax.Binary, x, y value) value {
 	b.check(n, pgsql.Errorf("42883", "operator does not exist: %s %s %s", x.Unsized(), n.Op,
 		y.Unsized()))
 	return value{}
 }
 
+// unary binds NOT, ISNULL, COLLATE, ~ or a sign. A negated constant stays a constant; the smallest int8
+// arrives as a float, because its digits alone overflow.
 func (b looseTyping) unary(n *syntax.Unary) value {
 	x := b.expr(n.X)
 	switch {
@@ -55,6 +59,7 @@ func (b looseTyping) unary(n *syntax.Unary) value {
 	return v
 }
 
+// binary binds an operator with two operands. Those that no case names match patterns, like LIKE and ~.
 func (b looseTyping) binary(n *syntax.Binary) value {
 	if borrowed.Has(n.Op) {
 		return b.operator(n, b.expr(n.X), b.expr(n.Y))
@@ -161,6 +166,8 @@ func (b looseTyping) compareAsOIDs(values []value) {
 	}
 }
 
+// compareScalars rewrites bound values so that SQLite compares them as their common type requires. order
+// says that they must also sort correctly.
 func (b looseTyping) compareScalars(values []value, order bool) {
 	b.compareAsOIDs(values)
 	if slices.ContainsFunc(values, value.computed) && !b.stored {
@@ -283,6 +290,8 @@ func (b looseTyping) quantified(n *syntax.Quantified) value {
 }
 
 // candidates returns a query for the values that ANY or ALL compares with x.
+// It binds set, which is a subquery or an array, and also rewrites x to the form in which they are
+// compared.
 func (b *binder) candidates(x value, set syntax.Node, order bool) string {
 	if sub, ok := set.(*syntax.Subquery); ok {
 		b.compareBy([]value{x, b.expr(sub)}, order)
@@ -318,6 +327,7 @@ func (b *binder) elements(array value) string {
 	return call("array", b.sql(array))
 }
 
+// concat binds || under loose typing, for jsonb, arrays, bytea or else text.
 func (b *binder) concat(n *syntax.Binary, x, y value) value {
 	both := []value{x, y}
 	switch t := b.commonType(x, y); {
@@ -359,6 +369,8 @@ func (b *binder) output(values ...value) {
 	}
 }
 
+// containment binds @>, <@ and && under loose typing. It also binds ?, ?| and ?&, as tests on the array of
+// a document's keys.
 func (b *binder) containment(n *syntax.Binary, x, y value) value {
 	function := "array_contains"
 	if n.Op == "&&" || n.Op == "?|" {

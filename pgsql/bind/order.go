@@ -11,6 +11,7 @@ import (
 
 // position returns the result column that a key names or numbers, or nil if the key is another
 // expression. It replaces the key by the column's number.
+// It aborts for an ambiguous name, or a constant that is no valid position.
 func (b *binder) position(key syntax.Node, columns []column, clause string) *column {
 	at := -1
 	switch key := unparenthesized(key).(type) {
@@ -178,6 +179,8 @@ func (b *binder) postgreSQLSortKey(
 }
 
 // compoundKey returns the column that a key after UNION, EXCEPT or INTERSECT refers to.
+// It replaces the key by the column's number, refuses an unknown name, and returns nil for any other key
+// that is no result.
 func (b *binder) compoundKey(key syntax.Node, columns []column) *column {
 	c := b.position(key, columns, "ORDER BY")
 	if name, ok := key.(*syntax.Name); ok && c == nil && columns != nil {

@@ -15,6 +15,7 @@ import (
 // The rows of all partitions are stored in their root. This file translates a partition to the rows
 // of its root that are within its bounds.
 
+// rootOf returns the table that stores the rows of t, which is t itself unless it is a partition.
 func (b *binder) rootOf(t *schema.Table) *schema.Table {
 	root, _ := b.Schema.Root(t)
 	return root

@@ -60,6 +60,7 @@ func (b *binder) noteInput(v value) {
 
 // postpone takes the volatile results out of a bound query with effects. It returns nil if the query
 // can stay as it is.
+// If the results cannot be moved, it refuses a query with ORDER BY and LIMIT.
 func (b *binder) postpone(q *syntax.Query, t term, columns []column) *postponement {
 	n, selects := t.node.(*syntax.Select)
 	if !selects || len(q.Terms) > 1 || !b.listsEffects(t) || n.Sources == nil || n.Distinct ||
@@ -119,6 +120,7 @@ func (b *binder) isResult(key syntax.Node, columns []column, i int) bool {
 
 // overInputs returns a translated result with its columns, aggregates and subqueries replaced by
 // columns of the inner query.
+// It adds those columns to p.inputs.
 func (b *binder) overInputs(p *postponement, sql string) string {
 	inputs := slices.Clone(b.scope.inputs)
 	slices.Reverse(inputs) // enclosing expressions first

@@ -152,6 +152,8 @@ func widened(columns []column) []column {
 	return columns
 }
 
+// term binds a SELECT, VALUES or a query in parentheses, in a scope of its own. [binder.finish] rewrites
+// its structure later, when the types of all terms agree.
 func (b *binder) term(n syntax.Node) term {
 	defer b.leave(b.enter())
 
@@ -352,6 +354,8 @@ func (b *binder) result(key syntax.Node, columns []column) *column {
 	return nil
 }
 
+// order binds the keys of ORDER BY and DISTINCT ON. columns are the query's results, which a key may name
+// or number.
 func (b *binder) order(q *syntax.Query, columns []column, terms []term) {
 	s, _ := q.Terms[0].(*syntax.Select)
 	single := len(terms) == 1 && s != nil

@@ -25,6 +25,8 @@ type Reference struct {
 // Is reports whether the reference is to a column, or to the table itself if column is empty.
 func (r Reference) Is(table, column string) bool { return r.Table == table && r.Column == column }
 
+// record adds a reference once, if a definition is being bound. References within the views and defaults
+// that it uses do not count.
 func (b *binder) record(r Reference) {
 	b.spend(len(b.references))
 	if b.defining && b.nesting == 0 && !slices.Contains(b.references, r) {
@@ -32,7 +34,8 @@ func (b *binder) record(r Reference) {
 	}
 }
 
-// readTable prepares a table in FROM. t is nil if it is unknown.
+// readTable records the reference to a table in FROM, and replaces its name by the stored one or by the
+// query of a partition. It refuses to read an unpopulated materialized view. t is nil if it is unknown.
 func (b *binder) readTable(n, alias *syntax.Name, t *schema.Table) {
 	if t == nil {
 		return
@@ -70,6 +73,8 @@ func (b *binder) recordItem(item *syntax.Item, name string) {
 	}
 }
 
+// recordStar records the columns that * or TABLE now stands for in a definition, so that the definition
+// does not grow with its tables.
 func (b *binder) recordStar(n *syntax.Star, members []match) {
 	word := b.tree.Tokens[n.To-1]
 	if !b.defining || !word.Is("*") && !word.Is("TABLE") {

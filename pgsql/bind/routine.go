@@ -146,6 +146,7 @@ func (b *binder) routines(n *syntax.Call) []*routine.Routine {
 }
 
 // choose returns the routine that fits a call best, or nil.
+// It aborts if several fit equally well.
 func (b *binder) choose(c invocation) (best *overload) {
 	tied := false
 	for _, r := range b.routines(c.Call) {
@@ -263,6 +264,7 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 
 // meansRoutine reports whether a call is of a user's function. One of PostgreSQL's comes first,
 // unless the call has a schema, only the user's fits exactly, or earlier releases lacked the built-in one.
+// It may abort if the call is ambiguous among the user's functions.
 func (b *binder) meansRoutine(c invocation) bool {
 	if b.routines(c.Call) == nil || !pgfunc.Exists(c.name) {
 		return b.routines(c.Call) != nil
@@ -292,6 +294,8 @@ func (b *binder) isHidden(c invocation, r *routine.Routine) bool {
 }
 
 // routineCall binds a call of a user's function in an expression.
+// It also binds pg_trigger_depth and built-in calls with named arguments, and reports whether it has
+// handled the call.
 func (b *binder) routineCall(c invocation) (value, bool) {
 	if c.name == "pg_trigger_depth" && b.parsedAsPostgreSQL() {
 		return b.replaceTyped(c, call(routine.Depth), integer), true

@@ -86,6 +86,8 @@ func (b *binder) find(columns []column, name string) *column {
 }
 
 // resolve finds a column. certain is false if a table with unknown columns might have it.
+// Under SQLite's rules it also finds result columns, and marks the scopes within the column's own as
+// correlated.
 func (b *binder) resolve(n *syntax.Name) (r *relation, c *column, certain bool) {
 	if b.parsedAsPostgreSQL() {
 		m, certain := b.lookup(n)
@@ -123,6 +125,7 @@ var keywordTypes = map[string]types.OID{
 // eachColumns are the columns of json_each, which would make unqualified names ambiguous.
 var eachColumns = syntax.NewKeywords("key value type atom id parent fullkey path json root")
 
+// column binds a name as a column, or else as a keyword such as current_date.
 func (b *binder) column(n *syntax.Name) value {
 	if b.parsedAsPostgreSQL() {
 		return b.postgreSQLColumn(n)
@@ -150,6 +153,8 @@ func (b *binder) column(n *syntax.Name) value {
 }
 
 // word binds a name that is not a known column.
+// That is a keyword such as true or current_user, or else an untyped column for SQLite to resolve. certain
+// says that no table can have it.
 func (b *binder) word(n *syntax.Name, certain bool) value {
 	if v, ok := b.clockWord(n); ok {
 		return v

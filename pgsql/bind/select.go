@@ -65,6 +65,7 @@ func (b *binder) intersectFirst(terms []syntax.Node) {
 
 // parts returns the translated clauses of a SELECT, and the span that they cover. They include those
 // of q unless that has further terms.
+// It refuses a SELECT whose columns are unknown.
 func (b *binder) parts(n *syntax.Select, q *syntax.Query, t term) (s pgrewrite.Select, all syntax.Span) {
 	if n.Items == nil || t.rows[0] == nil {
 		b.check(n, pgsql.Unsupported("this query without known columns", "list its columns"))
@@ -96,6 +97,8 @@ func (b *binder) parts(n *syntax.Select, q *syntax.Query, t term) (s pgrewrite.S
 	return s, through(n, q)
 }
 
+// distinctOn replaces a bound SELECT DISTINCT ON, which SQLite lacks, by a query that keeps the first row
+// for each key.
 func (b *binder) distinctOn(n *syntax.Select, q *syntax.Query, t term) {
 	if len(q.Terms) > 1 && !b.parsedAsPostgreSQL() || t.rows[0] == nil || t.scope.set != "" {
 		b.check(n, pgsql.Unsupported("DISTINCT ON in this query", "put it into a subquery in FROM"))
@@ -137,6 +140,8 @@ func (b *binder) takeExpanded(n *syntax.Select, t term) map[int]string {
 	return expanded
 }
 
+// expandLast rewrites a bound SELECT so that its set-returning functions expand after grouping and
+// windows.
 func (b *binder) expandLast(n *syntax.Select, q *syntax.Query, t term) {
 	s, all := b.parts(n, q, t)
 	b.Replace(all, s.ExpandLast(call("zip", t.scope.arrays[0]...), t.scope.set, t.expanded))
@@ -226,6 +231,8 @@ func (b *binder) groupingCall(c invocation) (value, bool) {
 	return b.replaceTyped(c, sql, integer), true
 }
 
+// groupingSets rewrites a bound SELECT with GROUPING SETS, ROLLUP or CUBE, using the keys that
+// [binder.findMasks] has recorded.
 func (b *binder) groupingSets(n *syntax.Select, q *syntax.Query, t term) {
 	star := func(c column) bool { return c.node == nil }
 	if n.DistinctOn != nil || n.Sources == nil || t.scope.set != "" || !b.hasExactTypes() ||

@@ -96,6 +96,7 @@ func (b *binder) series(c invocation) types.Type {
 	return b.builtin(c, "series").Element()
 }
 
+// newSet returns a new name for a table that the translation adds.
 func (b *binder) newSet() string {
 	b.sets++
 	return fmt.Sprint("pg_set", b.sets)
@@ -113,6 +114,7 @@ func field(table string, i int) string { return fmt.Sprintf("(%s.value ->> %d)",
 func (s *scope) level(depth int) string { return s.set + strings.Repeat("_", depth) }
 
 // expand adds an array to those that the SELECT list expands, and returns the SQL of its element.
+// An array that uses the element of another is expanded one level after that.
 func (b *binder) expand(array string) string {
 	s := b.scope
 	s.set = cmp.Or(s.set, b.newSet())
@@ -178,6 +180,7 @@ var errSetAndAggregate = pgsql.Unsupported("a function that returns rows beside 
 
 // checkSets looks for a set-returning function beside an aggregate. PostgreSQL expands it after
 // grouping, but the emulating join would do so before.
+// It sets scope.expandsLast for such a query, or refuses it where that rewriting does not apply.
 func (b *binder) checkSets(n *syntax.Select) {
 	s := b.scope
 	grouped := func(key syntax.Node) bool {

@@ -24,6 +24,7 @@ const (
 	takeSnapshots = "(SELECT taken FROM " + snapshotPrefix + "s)"
 )
 
+// copies reports whether the statement reads any table from a [snapshot].
 func (p precautions) copies() bool { return len(p.copied)+len(p.guarded) > 0 }
 
 // noteScan records a table or a view in FROM, and replaces it by a snapshot if that is needed.

@@ -171,6 +171,8 @@ func renamed(columns []column, names []string) []column {
 }
 
 // lookupTable returns a table or view with its columns, or nil if it is unknown.
+// It tries the mail views, the user's tables and the catalogue; a table of the catalogue makes the
+// statement run there. Under PostgreSQL's rules an unknown table aborts.
 func (b *binder) lookupTable(n *syntax.Name) ([]column, *schema.Table) {
 	if t := b.mailView(n); t != nil {
 		return b.columnsOf(t), t
@@ -193,6 +195,7 @@ func (b *binder) lookupTable(n *syntax.Name) ([]column, *schema.Table) {
 }
 
 // mailView returns the mail view that n names, or nil. Only a client's own text may name one.
+// It aborts in stored SQL. In the mail database it adds the schema to a bare name.
 func (b *binder) mailView(n *syntax.Name) *schema.Table {
 	inMail := b.Constants["current_database"] == mailview.Schema // its views need no schema
 	if inMail && b.parsedAsPostgreSQL() && n.Qualifier == "" && b.Mail != nil && b.Mail(n.Name) != nil {
@@ -245,6 +248,8 @@ func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
 // lookupWork is the cost of a schema lookup.
 const lookupWork = maxWork / 20_000
 
+// userTable returns the user's table or view that n names, or nil. Each call adds it, or the root of a
+// partition, to [Plan.Tables].
 func (b *binder) userTable(n *syntax.Name) *schema.Table {
 	if namespace.IsSystem(n.Qualifier) || b.isMail(n) {
 		return nil
@@ -273,6 +278,8 @@ func originOf(t *schema.Table, i int) baseColumn {
 	return baseColumn{Table: t.Name, Number: i + 1}
 }
 
+// columnsOf returns the columns of a table or a view, and binds a view once to learn their types. It also
+// records whether the table is strict, for [binder.untypedIsPostgreSQL].
 func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 	if known, ok := b.views[t]; ok {
 		return known.columns
@@ -321,6 +328,8 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 	return columns
 }
 
+// viewResults binds the stored SQL of a view, and returns its columns and the tables that it names. Both
+// are nil if the definition cannot be parsed or is nested too deeply.
 func (b *binder) viewResults(
 	t *schema.Table,
 ) (columns []column, tables []*schema.Table, err error) {

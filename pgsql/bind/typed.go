@@ -30,6 +30,7 @@ func (b *binder) finished(v value) value {
 	return b.rules.complete(v)
 }
 
+// complete is the last step for each expression: it makes the type exact and adds its collation.
 func (b exactTyping) complete(v value) value {
 	b.wasTyped = true
 	v.Type = v.Exact()
@@ -39,6 +40,8 @@ func (b exactTyping) complete(v value) value {
 	return v
 }
 
+// needsParentheses reports whether v is a comparison or a similar test, whose precedence differs in
+// SQLite.
 func needsParentheses(v value) bool {
 	switch n := v.node.(type) {
 	case *syntax.Binary:
@@ -100,12 +103,15 @@ func (b *binder) zoneSQL() string {
 	return literal(b.Zone.String())
 }
 
+// storedZone returns SQL that reads the session's time zone when it runs.
 func (exactTyping) storedZone() string { return call("session_zone") }
 
 func (exactTyping) withCollation(sql string, t types.Type) string { return collated(sql, t.Exact()) }
 
 func (b exactTyping) reject(n syntax.Node, err error) { b.check(n, err) }
 
+// convertsEachRow reports whether a conversion goes inside a subquery, as it must for the operand of IN,
+// ANY or ALL.
 func (b exactTyping) convertsEachRow(n *syntax.Subquery) bool { return isSet(b.tree, n) }
 
 // replaceByConstant replaces an expression by a constant.
@@ -114,6 +120,7 @@ func (b *binder) replaceByConstant(n syntax.Node, constant any, t types.Type) va
 	return value{Type: t.Exact(), node: n, constant: constant}
 }
 
+// numberLiteral binds a number as the first of int4, int8 and numeric that holds it.
 func (b exactTyping) numberLiteral(n syntax.Node, written string) value {
 	if whole, err := strconv.ParseInt(written, 10, 64); err == nil && integer.CheckRange(whole) == nil {
 		return b.replaceByConstant(n, whole, integer)
@@ -134,6 +141,8 @@ func (b exactTyping) binaryLiteral(n *syntax.Literal) value {
 	return b.replaceByConstant(n, bits, t)
 }
 
+// caseResult converts the bound results of a CASE to their common type, and returns the value of the
+// whole. As in PostgreSQL, a column after ELSE gives it its name.
 func (b exactTyping) caseResult(n *syntax.Case, results []value) value {
 	v := value{name: "case", enum: enumOf(results), elementEnum: labelsOf(results)}
 	if otherwise := results[len(n.Whens):]; len(otherwise) > 0 {
@@ -157,6 +166,8 @@ func (v value) namesPresent() bool {
 }
 
 // coerceOpen gives an open value a type.
+// A parameter's type is recorded in the plan. A string is parsed now, unless its value depends on the time
+// or the settings of the execution.
 func (b exactTyping) coerceOpen(v value, to types.Type) value {
 	if !to.Known() {
 		to = text
@@ -360,6 +371,8 @@ var absentTypes = syntax.NewKeywords(`bit varbit money xml timetz time interval 
 	point line lseg box path polygon circle int4range int8range numrange tsrange tstzrange daterange
 	jsonpath macaddr8 record`)
 
+// plainCast binds a cast that is none of the special forms of [binder.cast]. It refuses casts that
+// PostgreSQL lacks, checks the labels of enums, and names the result as PostgreSQL does.
 func (b exactTyping) plainCast(n *syntax.Cast) value {
 	to, enum := b.castTarget(n.Type)
 	var v value
@@ -402,6 +415,7 @@ func (b exactTyping) plainCast(n *syntax.Cast) value {
 }
 
 // castTarget returns the type that a name stands for, and the name again if that is an enum.
+// It aborts for an unknown or unsupported type.
 func (b *binder) castTarget(name syntax.TypeName) (t types.Type, enum string) {
 	element, isArray := strings.CutSuffix(name.Name, "[]")
 	stem, _, _ := strings.Cut(strings.ReplaceAll(element, "(", " "), " ")
@@ -435,6 +449,7 @@ func castName(n syntax.Node) string {
 }
 
 // checkLabel refuses a text that is not a label of an enum.
+// A value that is not constant is wrapped in a check at run time, except in stored SQL.
 func (b *binder) checkLabel(v value, enum string) {
 	labels := b.labels(enum)
 	if label, ok := v.constant.(string); ok {
@@ -505,6 +520,7 @@ func (b exactTyping) subscript(n *syntax.Subscript) value {
 	return value{Type: x.Element(), name: x.name, enum: x.elementEnum}
 }
 
+// describe marks the parameters and results of a plan as having exact stored forms.
 func (exactTyping) describe(p *Plan) {
 	for i, t := range p.Params {
 		p.Params[i] = t.Exact()

@@ -70,6 +70,8 @@ func (exactTyping) usesFunction(invocation) bool { return true }
 func (exactTyping) usesSetFunction(string) bool  { return true }
 func (exactTyping) usesClockWord(string) bool    { return true }
 
+// checkFunction refuses a function that no family of [binder.call] has bound, unless it is one of the
+// catalogue, a session value or an advisory lock.
 func (b exactTyping) checkFunction(c invocation) {
 	inCatalog := b.System != nil && b.System.Signature(c.name) != ""
 	if !inCatalog && !b.isSessionValue(c.name) && !strings.Contains(c.name, "_advisory_") {
@@ -77,6 +79,7 @@ func (b exactTyping) checkFunction(c invocation) {
 	}
 }
 
+// constantType returns the type of a session value such as current_user.
 func (exactTyping) constantType(name string) types.Type {
 	if name == "version" {
 		return text
@@ -98,6 +101,8 @@ func (b *binder) overload(n syntax.Node, name string, args []value) pgfunc.Match
 	return m
 }
 
+// argument converts a bound value for a parameter of package pgfunc: to its type, or to the text or JSON
+// that its Word asks for.
 func (b exactTyping) argument(v value, p pgfunc.Param) value {
 	if p.Type.Is(types.Composite) || p.Word == "printed" || p.Word == "scalar" {
 		v = b.packRow(v, p.Type, pgfunc.Implicit)
@@ -260,6 +265,8 @@ func (b *binder) clockWord(n *syntax.Name) (value, bool) {
 // conditionalFunctions return one of their arguments.
 var conditionalFunctions = syntax.NewKeywords("coalesce nullif greatest least")
 
+// conditionalCall binds coalesce, nullif, greatest or least. nullif may compare its first argument in
+// another form than it returns, and then repeats it.
 func (b *binder) conditionalCall(c invocation) value {
 	v := value{enum: enumOf(c.args), elementEnum: labelsOf(c.args)}
 	if c.name == "nullif" && len(c.args) == 2 {
@@ -501,6 +508,7 @@ func (b *binder) records(s *syntax.Source, n *syntax.Call) (columns []column) {
 	return columns
 }
 
+// recordColumn returns c with the SQL that collects its values from an array of JSON objects.
 func (b exactTyping) recordColumn(objects string, c column) column {
 	if c.IsMoment() || c.Element().IsMoment() {
 		objects = call("month_first", objects)

@@ -141,6 +141,7 @@ func fieldColumn(f types.Field) column {
 }
 
 // fieldIndex returns the position of the field that n names in a type.
+// It aborts if there is none.
 func (b *binder) fieldIndex(n *syntax.Field, t types.Type) int {
 	i := slices.IndexFunc(t.Fields(), func(f types.Field) bool { return f.Name == n.Name })
 	if !t.Is(types.Composite) {

@@ -107,6 +107,7 @@ func (b *binder) evaluateLazily(n *syntax.Binary) {
 }
 
 // listRows lists the columns on both sides of IS DISTINCT FROM, if those are whole rows of one shape.
+// It reports whether it has rewritten them.
 func (b *binder) listRows(n *syntax.Binary) bool {
 	var lists, shapes [2][]string
 	for i, side := range []syntax.Node{unparenthesized(n.X), unparenthesized(n.Y)} {
@@ -183,6 +184,8 @@ func (b *binder) operator(n *syntax.Binary, x, y value) value {
 	return v
 }
 
+// operatorName returns the name in package pgfunc of an operator's positive form, and whether ! or NOT
+// negates it.
 func operatorName(n *syntax.Binary) (name string, negated bool) {
 	name, negated = strings.CutPrefix(n.Op, "!")
 	if other, ok := operatorNames[name]; ok {
@@ -216,6 +219,7 @@ func (b *binder) localBounds(op string, column, instant value) (sql string) {
 	return sql
 }
 
+// among binds IN or BETWEEN. SQLite lacks BETWEEN SYMMETRIC, so that tests both orders of the bounds.
 func (b exactTyping) among(n *syntax.Among) value {
 	values := append([]value{b.expr(n.X)}, b.exprs(n.List)...)
 	if !n.Between {
@@ -248,6 +252,7 @@ func (b exactTyping) among(n *syntax.Among) value {
 }
 
 // comparedAs returns the type in which values are compared.
+// It aborts if they have none.
 func (b *binder) comparedAs(values []value, order bool) types.Type {
 	t, ok := pgfunc.Compared(typesOf(values))
 	if common, _ := pgfunc.Common(typesOf(values)); common.Is(types.Float4) && len(values) > 2 && !order {
@@ -265,6 +270,8 @@ func (b *binder) comparedAs(values []value, order bool) types.Type {
 	return t
 }
 
+// compareScalars converts bound values to the type in which they are compared, and checks the labels of
+// enums. If order is set, labels become their ranks.
 func (b exactTyping) compareScalars(values []value, order bool) {
 	if slices.ContainsFunc(values, value.isComposite) {
 		b.packRows(values)
@@ -393,6 +400,7 @@ func (b *binder) arrayOperands(n *syntax.Quantified, x, array value) (value, val
 	return b.converted(x, t, pgfunc.Implicit), b.converted(array, t.Array(), pgfunc.Implicit)
 }
 
+// elementList returns the elements of a constant array as a list for IN. t is their type.
 func elementList(array string, t types.Type) string {
 	var items []string
 	for _, v := range pgsql.Must(types.Elements(array)) {

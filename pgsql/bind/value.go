@@ -110,6 +110,7 @@ func call(name string, args ...string) string {
 	return builtin.Prefix + name + "(" + strings.Join(args, ", ") + ")"
 }
 
+// sql returns the translation of a value as it stands now, with all conversions so far.
 func (b *binder) sql(v value) string { return b.Text(v.node) }
 
 func (b *binder) sqls(values []value) []string {
@@ -129,7 +130,8 @@ func (b *binder) set(v value, constant any) value {
 	return v
 }
 
-// coerce gives an open value the type that its context needs. Other values are unchanged.
+// coerce gives an open value the type that its context needs, and may rewrite it. A strict ->> gets
+// SQLite's form where a number or a boolean is needed. Other values are unchanged.
 func (b *binder) coerce(v value, to types.Type) value {
 	if v.member != nil && v.isStrict() && (to.IsNumber() || to.Is(types.Bool)) {
 		b.Replace(v.node, v.member.native())
@@ -144,6 +146,8 @@ func (b *binder) coerce(v value, to types.Type) value {
 	return b.rules.coerceOpen(v, to)
 }
 
+// coerceOpen gives an open value a type. It records a parameter's type in the plan, and replaces a string
+// by its stored form. A string that a lenient type cannot hold stays untyped.
 func (b looseTyping) coerceOpen(v value, to types.Type) value {
 	v.open = false
 	v.Type = to.Unsized()
@@ -186,6 +190,8 @@ var promotionOrders = [][]types.OID{
 	{types.JSON, types.JSONB},
 }
 
+// wider returns whichever of two types the other converts to implicitly, without a size. It returns the
+// unknown type if they are incompatible.
 func wider(a, b types.Type) types.Type {
 	if a.IsArray() && b.IsArray() && a.OID != b.OID {
 		return wider(a.Element(), b.Element()).Array()
@@ -237,6 +243,7 @@ func decimals(values []value) {
 }
 
 // commonType returns the common type of values, which is text if all are open.
+// It rewrites no SQL, but applies [decimals] to the slice.
 func (b *binder) commonType(values ...value) types.Type {
 	decimals(values)
 	t := b.sharedType(types.Text)
@@ -279,6 +286,8 @@ func (b *binder) commonType(values ...value) types.Type {
 // unify coerces values to their common type, and returns that type.
 func (b *binder) unify(values []value) types.Type { return b.rules.toCommonType(values) }
 
+// toCommonType coerces values to their common type, in the SQL and in the slice. It returns that type, or
+// the unknown one if a value stays untyped.
 func (b looseTyping) toCommonType(values []value) types.Type {
 	if slices.ContainsFunc(values, value.IsNumber) || slices.ContainsFunc(values, value.isBool) {
 		for i, v := range values {
@@ -329,6 +338,8 @@ func (b *binder) assign(v value, to types.Type) {
 	b.rules.assignValue(v, to)
 }
 
+// assignValue rewrites a value for a column of type to. A strict column gets PostgreSQL's conversion and
+// checks; a lenient one only rounding to its scale and the conversion of strict times.
 func (b looseTyping) assignValue(v value, to types.Type) {
 	if to.Is(types.Numeric) && to.Sized && v.constant != nil {
 		v = b.number(v)

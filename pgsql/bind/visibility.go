@@ -86,6 +86,8 @@ func (b *binder) notePostponed(result syntax.Node, q *syntax.Query) {
 	}
 }
 
+// mayRepeat reports whether the scope or an enclosing one is correlated or recursive, and so may run
+// several times.
 func (s *scope) mayRepeat() bool { return s != nil && (s.repeats || s.outer.mayRepeat()) }
 
 // choosePrecautions returns the precautions for a statement that has been bound without any.

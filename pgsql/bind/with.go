@@ -35,6 +35,8 @@ const (
 	bound
 )
 
+// with declares and binds the CTEs of a WITH clause. It refuses those that write, which only
+// [binder.inSteps] can bind.
 func (b *binder) with(tables []*syntax.CommonTable) {
 	b.declare(tables)
 	for _, c := range b.scope.ctes {
@@ -64,6 +66,7 @@ func (b *binder) declare(tables []*syntax.CommonTable) {
 	}
 }
 
+// rename gives a CTE a generated name in SQLite, once, so that it hides no table.
 func (b *binder) rename(c *cte) {
 	if c.alias == "" {
 		b.renames++
@@ -138,6 +141,7 @@ func (b *binder) commonTable(n *syntax.Name) *cte {
 }
 
 // isVisible reports whether a CTE can be referred to from the place that is being bound.
+// Under SQLite's rules, it renames a CTE whose first term reads a table of the same name.
 func (b *binder) isVisible(c *cte) bool {
 	if b.parsedAsPostgreSQL() {
 		return c.Recursive || c.stage == bound
@@ -172,6 +176,7 @@ func (b *binder) refer(s *syntax.Source, c *cte) []column {
 	return c.columns
 }
 
+// checkReference refuses a reference to a CTE from its own first term, or to a write without RETURNING.
 func (b *binder) checkReference(s *syntax.Source, c *cte) {
 	switch {
 	case c.stage == starting:

@@ -43,6 +43,7 @@ var (
 )
 
 // RequireBlock implements [sqlfunc.Connection].
+// It stops an autocommit statement, which its session then repeats within BEGIN and COMMIT.
 func (v *invocation) RequireBlock() error {
 	if !v.Context().Autocommit {
 		return nil
@@ -52,6 +53,8 @@ func (v *invocation) RequireBlock() error {
 }
 
 // Lock implements [sqlfunc.Connection].
+// It takes an advisory lock, and never blocks: if another has the lock, it returns false, or with wait
+// stops the statement for a later attempt. A trial gets the recorded answer.
 func (v *invocation) Lock(key string, wait bool) (bool, error) {
 	c := v.c
 	if c.writer == nil {
@@ -72,6 +75,8 @@ func (v *invocation) Lock(key string, wait bool) (bool, error) {
 	}
 }
 
+// lockAdvisory claims an advisory lock for the running transaction or job. It returns a conflict if
+// another has a claim or a lease, and errRepeat if the workspace must catch up first.
 func (c *conn) lockAdvisory(key, session string) error {
 	if c.set.HoldsAdvisory(key) {
 		return nil
@@ -138,6 +143,7 @@ func (s *Session) queryLocks(ctx context.Context, in Statement) ([][]Value, erro
 }
 
 // answerLocks answers a query from the session of the transaction beside, if that is not 0.
+// It also records whether that session waits for the key, and fails if that is a deadlock.
 func (wr *writer) answerLocks(ctx context.Context, q sqlfunc.LockQuery, beside uint64, sink Sink) error {
 	leases, err := wr.d.leases("")
 	if err != nil {

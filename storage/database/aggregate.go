@@ -68,6 +68,7 @@ func withGroup(tls *libc.TLS, result uintptr, f func(*conn, uintptr, *pgfunc.Gro
 	}
 }
 
+// groupAdd is SQLite's xStep callback: it adds a row's arguments to an aggregate.
 func groupAdd(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 	withGroup(tls, result, func(c *conn, _ uintptr, g *pgfunc.Group) error {
 		if addsSmall(tls, g, unsafe.Slice(cptr.At[uintptr](argv), argc)) {
@@ -88,6 +89,7 @@ func groupAdd(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 	})
 }
 
+// groupRemove is SQLite's xInverse callback: it removes the oldest row from a window.
 func groupRemove(tls *libc.TLS, result uintptr, _ int32, _ uintptr) {
 	withGroup(tls, result, func(c *conn, _ uintptr, g *pgfunc.Group) error {
 		c.heap.grow(-g.RemoveOldest())
@@ -95,6 +97,7 @@ func groupRemove(tls *libc.TLS, result uintptr, _ int32, _ uintptr) {
 	})
 }
 
+// groupResult is SQLite's xValue callback: it passes the aggregate's present value to SQLite.
 func groupResult(tls *libc.TLS, result uintptr) {
 	withGroup(tls, result, func(c *conn, _ uintptr, g *pgfunc.Group) error {
 		if g.Stale() && progress(tls, c.handle) != 0 { // starting again may take long

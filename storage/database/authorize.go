@@ -121,6 +121,8 @@ func (c *conn) restrict() {
 	lib.Xsqlite3_set_authorizer(c.tls, c.db, cptr.OfFunc(authorize), c.db)
 }
 
+// authorize is SQLite's authorizer callback. It keeps the reason for a refusal, because SQLite takes only
+// a code.
 func authorize(_ *libc.TLS, db uintptr, action int32, first, second, schema, _ uintptr) int32 {
 	a := authorizers.of(db)
 	if a == nil || a.internal {
@@ -146,12 +148,16 @@ var forbiddenFunctions = []string{"load_extension", "fts3_tokenizer", "sqlite_lo
 // hiddenTables expose pages or SQLite's internals.
 var hiddenTables = []string{"sqlite_dbpage", "dbstat", "sqlite_stmt", "sqlite_dbdata", "sqlite_dbptr", "bytecode", "tables_used"}
 
+// need records that the statement needs a privilege, which [stmt.permitted] checks later. It always
+// returns nil, so that callers can allow an action by returning it.
 func (a *authorizer) need(p Privilege) *Error {
 	a.seen.Needs = max(a.seen.Needs, p)
 	a.seen.permanent = a.seen.permanent || p == PrivilegeOwn
 	return nil
 }
 
+// allow records an action in a.seen, and returns an error if no client may take it. first and second
+// depend on the action; see https://www.sqlite.org/c3ref/c_alter_table.html.
 func (a *authorizer) allow(action int32, first, second, schema string) *Error {
 	switch action {
 	case lib.SQLITE_SELECT, lib.SQLITE_RECURSIVE:
@@ -247,6 +253,7 @@ var switches = map[string]string{
 	"0": "OFF", "off": "OFF", "no": "OFF", "false": "OFF",
 }
 
+// pragma records the privilege that a pragma needs and what it sets, or refuses it.
 func (a *authorizer) pragma(name, argument string) *Error {
 	a.seen.checks = a.seen.checks || name == "integrity_check" || name == "quick_check"
 	switch {

@@ -40,6 +40,8 @@ type slicer struct {
 	end   func() // ends the current slice; nil between slices
 }
 
+// step is called while a statement runs. Once a background statement has used up its slice, step blocks
+// until it gets the next.
 func (s *slicer) step(ctx context.Context) {
 	if s.calls++; s.calls%sliceCalls != 0 || s.end != nil && time.Since(s.begun) < timeSlice {
 		return

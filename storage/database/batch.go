@@ -158,6 +158,8 @@ func (w *workspace) runInSavepoint(j *job) error {
 }
 
 // run executes the statements of the job.
+// It leaves the outcome in j, without completing it. The caller must undo the changes of a job that has
+// failed.
 func (j *job) run(w *workspace) {
 	j.result = JobResult{Outcomes: make([]Outcome, 0, len(j.Statements)), Rows: make([]Rows, 0, len(j.Statements))}
 	j.err = nil

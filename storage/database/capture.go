@@ -259,6 +259,7 @@ func (w *workspace) side(walk uintptr, t capturedTable, p uintptr, get func(*lib
 	return values
 }
 
+// jsonOf returns a value in a form that JSON can hold; see [RowChange].
 func jsonOf(v Value) any {
 	switch v := v.(type) {
 	case []byte:

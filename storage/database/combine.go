@@ -23,6 +23,8 @@ type combination struct {
 
 // Combine implements [sqlfunc.Connection]. It sets SQLite's fields itself: PRAGMA
 // defer_foreign_keys would abort the running statement, and no function sets the count of changes.
+// The statements that run executes count as one: their foreign keys are checked at the end, and observer
+// is told of their changes.
 func (v *invocation) Combine(observer sqlfunc.Observer, run func() (int64, error)) error {
 	c := v.c
 	db := cptr.At[lib.Tsqlite3](c.db)
@@ -71,6 +73,8 @@ func (c *conn) queryInRoutine(s *plpgsql.Statement, args []any, row func([]any) 
 	return c.invocation.Query(s.Plan.SQL, args, row)
 }
 
+// enterVolatile marks a statement of a VOLATILE function as running within Combine. Until leave, foreign
+// keys that Combine has deferred are immediate again.
 func (c *conn) enterVolatile(k *combination) (leave func()) {
 	db := cptr.At[lib.Tsqlite3](c.db)
 	k.inVolatile = true

@@ -110,10 +110,12 @@ func (c *conn) callContextual(f *function, args []Value) (Value, error) {
 }
 
 // Counter implements [sqlfunc.Connection].
+// It returns the state of a sequence, or in a trial the state that the statement first saw.
 func (v *invocation) Counter(id int64) (sqlfunc.Counter, error) {
 	return v.c.observer.counter(func() (sqlfunc.Counter, error) { return v.readCounter(id) })
 }
 
+// readCounter returns the writer's counter in memory if there is one, and otherwise the stored row.
 func (v *invocation) readCounter(id int64) (c sqlfunc.Counter, err error) {
 	if wr := v.c.writer; wr != nil {
 		defer v.c.lockCounters()()
@@ -134,6 +136,8 @@ func (v *invocation) readCounter(id int64) (c sqlfunc.Counter, err error) {
 }
 
 // SetCounter implements [sqlfunc.Connection].
+// On the writer it changes only memory, and keeps the earlier value for [counters.rewind]; the caller must
+// have locked the counters.
 func (v *invocation) SetCounter(id int64, c sqlfunc.Counter) error {
 	wr := v.c.writer
 	if wr == nil {

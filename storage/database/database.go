@@ -143,6 +143,8 @@ func (d *Database) Replaced() {
 	go d.writer.cleanUp() // the holder of the turn may be waiting for the caller
 }
 
+// closeIdle closes the pooled connections and starts a new generation, so that those in use are closed
+// when they return.
 func (d *Database) closeIdle() {
 	d.mu.Lock()
 	d.generation++

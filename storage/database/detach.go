@@ -174,6 +174,8 @@ func (t *sharedTx) behind() bool {
 }
 
 // catchUp readies a detached transaction for a statement. It may make the transaction resident.
+// A snapshot stays unless it must advance. Otherwise the transaction copies the commits that it has
+// missed, or moves to a new workspace where that fails.
 func (t *sharedTx) catchUp(in Statement) error {
 	rows, outdated := t.set.Missed()
 	switch {

@@ -168,6 +168,8 @@ func clientError(ctx context.Context, err error) error {
 	return e
 }
 
+// stateOf returns the SQLSTATE for an error of SQLite: by its code, or by its message if the code is the
+// generic one.
 func stateOf(s *sqliteError) State {
 	if state, ok := statesOfSQLite[s.code]; ok {
 		return state

@@ -212,6 +212,8 @@ func (f *File) write(number uint32, page []byte) error {
 	return f.c.exec(writePage, int64(number), page)
 }
 
+// patch writes an effect in the open transaction, stamps the first page with the new version and the log
+// index, and truncates a file that has shrunk.
 func (f *File) patch(index uint64, e *Effect) error {
 	page := f.scratch[:]
 	if err := pages.Apply(e, page, f.read, f.write); err != nil {

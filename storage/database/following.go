@@ -34,6 +34,7 @@ func (s *Session) sendable(ctx context.Context, following []Statement) []Stateme
 }
 
 // exchange is like [Host.RunElsewhere] for one step, whose answer may be here already.
+// It sends the following statements along, and keeps their answers for later calls.
 func (c *stepClient) exchange(ctx context.Context, j Job) (answers []Answer, asked bool, err error) {
 	if len(c.ahead) > 0 && j.Step.Kind != stepRollBack && j.Step.Kind != stepInspect && j.Step.Kind != stepDescribe {
 		next := c.ahead[0]

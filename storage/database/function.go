@@ -62,6 +62,8 @@ func (c *conn) addFunctions() error {
 	return nil
 }
 
+// call is SQLite's callback for all of [functions]. Its user data encodes both the connection's handle and
+// the function's number.
 func call(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 	which := lib.Xsqlite3_user_data(tls, result)
 	count := uintptr(len(functionNames))

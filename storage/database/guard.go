@@ -31,6 +31,7 @@ type guardedShape struct {
 }
 
 // loadGuards prepares the guards for a client's statement.
+// Before the transaction's first change of the schema, it records their shapes for [conn.checkShapes].
 func (w *workspace) loadGuards(kind StatementKind) (err error) {
 	if w.d.guarding == nil || kind.ReadOnly {
 		return nil
@@ -53,6 +54,8 @@ func (w *workspace) loadGuards(kind StatementKind) (err error) {
 	return nil
 }
 
+// shapeOf returns a guard with those of its columns that exist now, and whether its first column is in the
+// primary key.
 func (c *conn) shapeOf(t sqlhook.Guard) guardedShape {
 	_, keyed := c.Column(t.Name, t.Columns[0])
 	t.Columns = slices.DeleteFunc(slices.Clone(t.Columns), func(name string) bool {
@@ -83,6 +86,7 @@ func (c *conn) checkShapes() error {
 }
 
 // Column implements [sqlhook.Database].
+// It reports whether a column exists, and whether it is part of the primary key.
 func (c *conn) Column(table, name string) (exists, key bool) {
 	const flagSize = 4
 	texts := table + "\x00" + name + "\x00"

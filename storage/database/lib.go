@@ -69,6 +69,8 @@ const maxCachedStatements = 64
 // busyTimeout is how long a statement waits for a lock, in milliseconds.
 const busyTimeout = 5000
 
+// openConn opens a connection with PostgreSQL's functions and collations. An empty vfs selects the
+// default. It allows all statements until [conn.restrict].
 func openConn(path string, flags int32, vfs string) (*conn, error) {
 	tls := libc.NewTLS()
 	name, err := libc.CString(path)
@@ -189,6 +191,8 @@ func (e *sqliteError) Is(target error) bool {
 	return target == syscall.ENOSPC && e.primary() == lib.SQLITE_FULL
 }
 
+// failure returns the error for a result code. It prefers a cause that SQLite does not know: the error of
+// a callback, which it clears, or a limit on memory or disk.
 func (c *conn) failure(rc int32) error {
 	if c.cause != nil {
 		cause := c.cause
@@ -450,6 +454,8 @@ func (s *stmt) bindBytes(i int32, data *byte, size int, bind func(*libc.TLS, uin
 	return bind(s.c.tls, s.p, i, memory, int32(size), cptr.OfFunc(lib.Xsqlite3_free))
 }
 
+// width returns the number of result columns. The placeholder of a write that is wrapped in a SELECT does
+// not count.
 func (s *stmt) width() int {
 	count := int(lib.Xsqlite3_column_count(s.c.tls, s.p))
 	if count == 1 && s.info.callsWriter && s.columnName(0) == sqlfunc.NoColumn {

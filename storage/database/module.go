@@ -71,6 +71,8 @@ func createTable(tls *libc.TLS, db, aux uintptr, argc int32, argv, into, message
 	return connectTable(tls, db, aux, argc, argv, into, message)
 }
 
+// connectTable is SQLite's xConnect callback. aux is the handle of a [tableSet], and the third argument
+// names the table.
 func connectTable(tls *libc.TLS, db, aux uintptr, argc int32, argv, into, _ uintptr) int32 {
 	set := tableSets.Of(aux)
 	if set == nil || argc < 3 {
@@ -250,6 +252,7 @@ func sorts(tls *libc.TLS, infoPointer uintptr, t *Table, q TableQuery) bool {
 }
 
 // passedAs returns the operator with which a column is told of the usable constraint i, if it is.
+// For an IN list, it also asks SQLite to pass all values at once.
 func passedAs(tls *libc.TLS, info uintptr, i int32, column TableColumn, op Op) (Op, bool) {
 	collation := "BINARY" // which compares as Go does
 	if name := lib.Xsqlite3_vtab_collation(tls, info, i); name != 0 {
@@ -272,6 +275,7 @@ func passedAs(tls *libc.TLS, info uintptr, i int32, column TableColumn, op Op) (
 	return op, collation == "BINARY"
 }
 
+// openScan is SQLite's xOpen callback. It pins the new scan, because the cursor holds its address.
 func openScan(tls *libc.TLS, table, into uintptr) int32 {
 	pointer := libc.Xcalloc(tls, 1, libc.Tsize_t(unsafe.Sizeof(cursorHead{})))
 	if pointer == 0 {
@@ -296,6 +300,8 @@ func closeScan(tls *libc.TLS, cursor uintptr) int32 {
 
 func scanOf(cursor uintptr) *scan { return cptr.At[scan](cptr.At[cursorHead](cursor).scan) }
 
+// filterScan is SQLite's xFilter callback. It adds the values to the query that [bestIndex] has encoded,
+// and moves to the first row. A table that lacks an argument is empty.
 func filterScan(tls *libc.TLS, cursor uintptr, plan int32, text uintptr, argc int32, argv uintptr) int32 {
 	s := scanOf(cursor)
 	q := queryOf(libc.GoString(text))
@@ -353,6 +359,7 @@ func endOfScan(_ *libc.TLS, cursor uintptr) int32 {
 	return 0
 }
 
+// rowidOfScan is SQLite's xRowid callback. Rows without a RowID method are numbered within their scan.
 func rowidOfScan(_ *libc.TLS, cursor, into uintptr) int32 {
 	s := scanOf(cursor)
 	*cptr.At[int64](into) = s.row
@@ -362,6 +369,8 @@ func rowidOfScan(_ *libc.TLS, cursor, into uintptr) int32 {
 	return lib.SQLITE_OK
 }
 
+// columnOfScan is SQLite's xColumn callback. It computes a column with [TableColumn.LowerOf] from its
+// source.
 func columnOfScan(tls *libc.TLS, cursor, result uintptr, column int32) int32 {
 	s := scanOf(cursor)
 	source := s.at.table.Columns[column].LowerOf

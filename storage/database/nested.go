@@ -119,6 +119,8 @@ func (c *conn) nestedStatement(sql string) (*stmt, error) {
 	return st, err
 }
 
+// putBack returns a statement of [conn.nestedStatement] to the cache, or finalizes it if it cannot be
+// kept.
 func (c *conn) putBack(sql string, st *stmt) {
 	keep := c.nesting.idle[sql] == nil && c.nesting.stamp == c.SchemaStamp() &&
 		len(sql) <= idleText && st.mail == nil
@@ -129,6 +131,8 @@ func (c *conn) putBack(sql string, st *stmt) {
 }
 
 // Query implements [sqlfunc.Connection].
+// It runs a function's statement within the client's, with the same privilege, and returns the number of
+// changed rows. A write runs to its end even if row wants no more.
 func (v *invocation) Query(sql string, args []any, row func([]any) error) (int64, error) {
 	c := v.c
 	st, err := c.nestedStatement(sql)

@@ -92,6 +92,8 @@ func (w *workspace) reproduces(ctx context.Context, o *observation) bool {
 	return digest == o.digest && w.inTransaction()
 }
 
+// runObserved executes the statement of o under an observer, with seeded random values. The digest covers
+// its rows, changes, notices, settings and error.
 func (w *workspace) runObserved(ctx context.Context, o *observation, v *observer, sink Sink) (_ Outcome, digest uint64, _ error) {
 	if err := w.replaceRandom(); err != nil {
 		return Outcome{}, 0, err
@@ -189,6 +191,7 @@ func (v *observer) noteChange(c *conn, op int32) {
 	v.changes += change.digest.Sum64()
 }
 
+// noteBusy records that a lock was found taken, so that a trial gets the same answer.
 func (v *observer) noteBusy(l rowLock) {
 	if !v.records() {
 		return

@@ -18,8 +18,9 @@ import (
 
 // This file helps SQLite to plan the statements of clients.
 
-// refreshStatistics precedes the execution of a statement. Only postgresql databases, which have a table
-// of counters, get statistics: elsewhere another plan could change the order of rows that programs rely on.
+// refreshStatistics updates the planner's statistics before an execution, if they are due. Only postgresql
+// databases, which have a table of counters, get statistics: elsewhere another plan could change the order
+// of rows that programs rely on.
 func (s *stmt) refreshStatistics(nested bool) {
 	c := s.c
 	if c.authorizer == nil || s.info.Needs == PrivilegeOwn || !c.statistics.Due(s.p, &s.usage, nested) ||
@@ -42,7 +43,8 @@ func (c *conn) expireStatements() {
 	lib.Xsqlite3_set_authorizer(c.tls, c.db, cptr.OfFunc(authorize), c.db)
 }
 
-// countSteps follows the execution of a statement.
+// countSteps adds the VM steps of a finished execution to the statement's usage and to the process's
+// total.
 func (s *stmt) countSteps() {
 	const reset = 1
 	steps := int64(uint32(lib.Xsqlite3_stmt_status(s.c.tls, s.p, lib.SQLITE_STMTSTATUS_VM_STEP, reset)))
@@ -51,6 +53,7 @@ func (s *stmt) countSteps() {
 }
 
 // improved returns a query on virtual tables, or a faster one with the same columns in its place.
+// In that case it finalizes st.
 func (c *conn) improved(st *stmt) *stmt {
 	if c.tableSet == 0 || st.mail != nil || !st.info.ReadOnly {
 		return st

@@ -42,6 +42,7 @@ func (d *Database) acquireReaderSlot() (acquired bool) {
 	}
 }
 
+// reader returns a read-only connection, after a short wait for a slot. The caller must call done.
 func (d *Database) reader(ctx context.Context) (*reader, error) {
 	hasSlot := d.acquireReaderSlot()
 	r, err := d.connect(ctx)
@@ -53,6 +54,7 @@ func (d *Database) reader(ctx context.Context) (*reader, error) {
 	return r, err
 }
 
+// connect waits until the node may run another read, and returns a pooled or new read-only connection.
 func (d *Database) connect(ctx context.Context) (*reader, error) {
 	select {
 	case d.engine.running <- struct{}{}:

@@ -86,6 +86,8 @@ func (w *workspace) findEdited(edits []schema.Edit) (rows []int64, changes bool,
 	return rows, changes, nil
 }
 
+// writeEdits applies each edit to its row of sqlite_schema. It lifts SQLite's protection of that table
+// meanwhile, and then discards the loaded schema.
 func (w *workspace) writeEdits(rows []int64, edits []schema.Edit) (err error) {
 	w.configure(lib.SQLITE_DBCONFIG_DEFENSIVE, 0)
 	w.configure(lib.SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1)

@@ -42,6 +42,8 @@ func (v *invocation) Interpreter() *plpgsql.Interpreter {
 // Firing implements [plpgsql.Connection].
 func (v *invocation) Firing() *plpgsql.Firing { return v.c.nesting.current.triggers() }
 
+// triggers returns the state of the statement's triggers, and creates it on first use. That of a step of
+// Combine is linked to the calling statement's.
 func (s *stmt) triggers() *plpgsql.Firing {
 	if s.firing != nil {
 		return s.firing
@@ -90,6 +92,8 @@ func (s *stmt) dropFiring() {
 }
 
 // Env implements [plpgsql.Host].
+// It returns the context for binding a function's statements, with the present schema, time zone and
+// search path.
 func (h *routineHost) Env() (_ bind.Env, err error) {
 	v := &h.c.invocation
 	if !v.refreshed { // a statement without tables has not checked the schema's version
@@ -128,6 +132,8 @@ func (h *routineHost) read(sql string, args ...any) ([][]any, error) {
 }
 
 // Run implements [plpgsql.Host].
+// It runs a statement of a function, and checks the deferrable keys that are due after it. It refuses
+// statements that need a session.
 func (h *routineHost) Run(s *plpgsql.Statement, args []any, row func([]any) error) (int64, error) {
 	if s.Plan == nil || s.Plan.System {
 		return 0, fail(StateUnsupported, "use DO or CALL, or SELECT the function by itself",
@@ -148,6 +154,8 @@ func (h *routineHost) Run(s *plpgsql.Statement, args []any, row func([]any) erro
 // blockFunction names the SQL function that calls [routineHost.block].
 const blockFunction = "block"
 
+// runBlock is the body of [blockFunction]. It runs the block that [routineHost.Undoable] has set, once,
+// and returns false so that no row is inserted.
 func runBlock(c sqlfunc.Connection, _ builtin.Args) any {
 	h := &c.(*invocation).c.nesting.host
 	if block := h.block; block != nil {
@@ -207,6 +215,7 @@ func (h *routineHost) Notify(n sqlfunc.Notice) { h.c.invocation.Report().Notify(
 func (h *routineHost) Reserve(bytes int64) error { return h.c.heap.take(bytes) }
 
 // Err implements [plpgsql.Host].
+// It returns an error if the running statement must end, and lets it yield to others.
 func (h *routineHost) Err() error {
 	if progress(h.c.tls, h.c.handle) == 0 {
 		return nil

@@ -144,8 +144,9 @@ func (w *workspace) startRecording() {
 // plainStatements limits the cache of [conn.Query].
 const plainStatements = 256
 
-// Query implements [writeset.Database]. It changes SQLite's flags directly, because the functions
-// for that expire all prepared statements.
+// Query implements [writeset.Database]. It runs one of Trivet's own statements without triggers, foreign
+// keys or checks, and preserves the last rowid and count of changes. It changes SQLite's flags directly,
+// because the functions for that expire all prepared statements.
 func (c *conn) Query(sql string, row func([]Value), args ...Value) error {
 	db := cptr.At[lib.Tsqlite3](c.db)
 	authorizer := *c.authorizer
@@ -228,6 +229,8 @@ func (c *conn) SchemaStamp() int64 {
 }
 
 // Violations implements [writeset.Database].
+// It returns SQLite's counts of violated foreign keys: those that are declared deferred, and those that
+// the pragma defers.
 func (c *conn) Violations() [2]int64 {
 	db := cptr.At[lib.Tsqlite3](c.db)
 	return [2]int64{db.FnDeferredCons, db.FnDeferredImmCons}

@@ -29,6 +29,7 @@ type locker struct {
 var errBlocked = fail(StateCanceled, "", "the statement must wait for a lock")
 
 // stopIfLocked turns an error of the lock manager into that of a function.
+// If the statement must be repeated, it keeps the reason in c.blocked and returns errBlocked.
 func (c *conn) stopIfLocked(err error) error {
 	if !mustRepeat(err) {
 		return err
@@ -61,6 +62,7 @@ type rowLock struct {
 	mode  writeset.Mode
 }
 
+// rowFunction makes a SQL function of (table, rowid, mode) from body.
 func rowFunction(body func(*conn, rowLock) (bool, error)) sqlfunc.Function {
 	return sqlfunc.Function{Signature: "text int8 int4 => bool", Kind: sqlfunc.Writing,
 		Body: func(on sqlfunc.Connection, a builtin.Args) any {
@@ -73,6 +75,8 @@ func rowFunction(body func(*conn, rowLock) (bool, error)) sqlfunc.Function {
 		}}
 }
 
+// lockRow implements lock_row. It never blocks: another's lock stops the statement for a later attempt, or
+// is an error with NOWAIT.
 func (c *conn) lockRow(l rowLock) (bool, error) {
 	switch {
 	case c.observer.wasBusy(l):
@@ -95,6 +99,8 @@ func hasNoWait(sql string) bool {
 	return slices.ContainsFunc(syntax.Tokens(sql), func(t syntax.Token) bool { return t.Is("NOWAIT") })
 }
 
+// rowIsFree implements row_is_free for SKIP LOCKED: it reports whether the row could be locked now. A
+// trial gets the recorded answer.
 func (c *conn) rowIsFree(l rowLock) (bool, error) {
 	if !c.takesLocks {
 		return !c.observer.wasBusy(l), nil

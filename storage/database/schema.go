@@ -65,6 +65,8 @@ func (s *Session) admitInspection(ctx context.Context, in Statement) (err error)
 	return err
 }
 
+// inspect runs a query about the current schema. A cached one that reads only definitions is spared
+// loading that schema.
 func (c *conn) inspect(ctx context.Context, in Statement, sink Sink) error {
 	if st := c.cache[in.SQL]; st != nil && st.info.ReadOnly && sqliteos.ReadsOnlyDefinitions(st.p) {
 		sqliteos.IgnoreSchema(st.p)

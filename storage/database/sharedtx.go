@@ -212,8 +212,8 @@ func (w *workspace) lastKey(table string) (key Value) {
 	return key
 }
 
-// hasSlot takes the turn, and calls f with a workspace that is ready for a statement of the
-// transaction. f may step aside.
+// inTurn takes the turn, and calls f with a workspace that is ready for a statement of the transaction. f
+// may step aside.
 func (t *sharedTx) inTurn(ctx context.Context, in Statement, f func(*workspace) error) error {
 	if t.wr.turn.Acquire(ctx, t) != nil {
 		return canceled(ctx)

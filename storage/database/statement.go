@@ -199,6 +199,7 @@ func (s *stmt) describe() []Column {
 
 // clientStatement prepares the first statement of sql, and returns the remaining text. A statement
 // that is alone in its text is cached.
+// kept says whether it was, and must be passed to [stmt.free].
 func (c *conn) clientStatement(sql string) (st *stmt, rest string, kept bool, err error) {
 	same := c.cache[sql]
 	if same != nil && !same.internal {
@@ -266,6 +267,7 @@ func (s *stmt) free(kept bool) {
 }
 
 // run executes a statement to completion.
+// mostBytes limits its result unless it is 0.
 func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, error) {
 	if err := s.lockTables(); err != nil {
 		return Outcome{Kind: s.info}, err
@@ -333,6 +335,8 @@ func (c *conn) renewVirtual() {
 	}
 }
 
+// rows sends the columns and all rows to sink, and counts the rows in out. row is the result of the first
+// step, which the caller has taken. most limits the bytes unless it is 0.
 func (s *stmt) rows(row bool, sink Sink, most int64, out *Outcome) error {
 	columns := s.describe()
 	if err := sink.Columns(columns); err != nil {

@@ -65,6 +65,7 @@ func (c *stepClient) run(ctx context.Context, kind stepKind, in Statement, sink 
 }
 
 // patienceLeft returns the [step.Patience] of a statement that was first sent at began.
+// Once the time is up it returns 1 ns, because 0 means no limit.
 func (c *stepClient) patienceLeft(patience time.Duration, began time.Time) time.Duration {
 	switch {
 	case time.Until(c.until) <= 0:
@@ -76,6 +77,7 @@ func (c *stepClient) patienceLeft(patience time.Duration, began time.Time) time.
 }
 
 // send sends one step.
+// The first step decides whether the transaction is on this node or on another, where it needs a lease.
 func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) (
 	r stepResult, err error,
 ) {

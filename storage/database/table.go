@@ -110,6 +110,7 @@ func (e *Engine) Views(tables []Table, views []string) *Database {
 // tableModule is the name of the virtual table module.
 const tableModule = "trivet"
 
+// openTables opens a read-only connection in memory, with the tables and views of [Engine.Views].
 func (d *Database) openTables() (*conn, error) {
 	c, err := openConn(":memory:", lib.SQLITE_OPEN_READWRITE|lib.SQLITE_OPEN_CREATE, pages.ReaderFS())
 	if err != nil {

@@ -48,6 +48,7 @@ type commits struct {
 	open sync.Map // its keys are channels, each closed at the end of one commit
 }
 
+// begin registers a commit, for which [Engine.FinishCommits] waits until end is called.
 func (c *commits) begin() (end func()) {
 	done := make(chan struct{})
 	c.open.Store(done, nil)

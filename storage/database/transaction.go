@@ -203,6 +203,8 @@ func (s *Session) abort(err error) {
 }
 
 // runAborted handles a statement in a failed transaction.
+// ROLLBACK TO resumes it unless the server has rolled it back, COMMIT and ROLLBACK end it, and other
+// statements fail.
 func (s *Session) runAborted(in Statement) (out Outcome, rest string, err error) {
 	t := s.tx
 	word := in.verb()

@@ -75,6 +75,8 @@ func showsData(state State) bool {
 		func(prefix string) bool { return strings.HasPrefix(string(state), prefix) })
 }
 
+// add keeps an observation for trials. Beyond the limits it keeps only the tables, any change of which
+// then fails the validation.
 func (l *readLog) add(o *observation) {
 	l.locked = l.locked || l.isFirstLock(o.in)
 	if l.closed || l.size+o.size > trialBytes || l.took+o.took > trialTime {

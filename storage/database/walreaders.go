@@ -100,6 +100,8 @@ func (r *endableRead) finish() {
 	r.mu.Unlock()
 }
 
+// end resets the statement from another goroutine, which ends its read transaction. It waits until the
+// statement is in its sink or has finished.
 func (r *endableRead) end() {
 	r.mu.Lock()
 	defer r.finish()

@@ -32,6 +32,8 @@ type workspace struct {
 	seedable      bool // see [workspace.replaceRandom]
 }
 
+// workspace returns a pooled workspace or a new one. The caller must place it on a current state before
+// using it.
 func (d *Database) workspace() (*workspace, error) {
 	d.mu.Lock()
 	if n := len(d.idleWorkspaces); n > 0 {
@@ -128,6 +130,7 @@ func (w *workspace) rebase() error {
 
 // placeOn empties the overlay and places it on base. moved is true if that differs from what the
 // connection saw last.
+// It also resets the foreign keys, applies the quota and restarts the capture of rows for the feed.
 func (w *workspace) placeOn(base pages.Source, moved bool) error {
 	limit, _ := w.d.effectLimit()
 	w.overlay.Rebase(base, int(limit/pageSize), moved)
@@ -230,4 +233,5 @@ func (w *workspace) resetForReuse() bool {
 	return !w.tainted && !w.inTransaction() && w.snap.end() == nil && !w.heap.isBorrowing()
 }
 
+// stale reports whether the database's file was replaced or closed after the workspace was opened.
 func (w *workspace) stale() bool { return w.d.replacedSince(w.generation) }
