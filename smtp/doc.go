@@ -29,6 +29,8 @@
 // file, such as rcpt.go. One of who may send what to whom belongs in package submit, where the webmail and
 // JMAP meet it too. A sign of spam is a [spam.Check].
 //
+// Server.admit delays all new connections, so a check that waits for the DNS belongs in session.Mail.
+//
 // # What a 250 means
 //
 // A message gets a 250 only once it is stored durably for every recipient. An incomplete message is

@@ -43,6 +43,7 @@ func (l *listener) Accept() (net.Conn, error) {
 }
 
 // admit registers a connection, or returns the reply that refuses it.
+// It runs on the listener's goroutine, so it must not wait for the network.
 func (s *Server) admit(conn net.Conn) (*connection, *reply) {
 	network := networkOf(ipAddress(conn.RemoteAddr()))
 	trusted, err := s.gatewaysOf(ipAddress(conn.RemoteAddr()))

@@ -104,7 +104,7 @@ func (p *postponement) separatesWrites() bool {
 	return !reads && !strings.Contains(strings.Join(p.inputs, " "), routine.CallWriting)
 }
 
-// isKey reports whether a single SELECT sorts or groups by its result column i.
+// isKey reports whether a single SELECT has its result column i in GROUP BY, DISTINCT ON or ORDER BY.
 func (b *binder) isKey(q *syntax.Query, columns []column, i int) bool {
 	refers := func(key syntax.Node) bool { return b.isResult(key, columns, i) }
 	n := q.Terms[0].(*syntax.Select)
