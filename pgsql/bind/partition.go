@@ -10,6 +10,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
 )
 
 // The rows of all partitions are stored in their root. This file translates a partition to the rows
@@ -149,4 +150,18 @@ func namesIndex(n *syntax.Change, x schema.Index) bool {
 		}
 		return !slices.ContainsFunc(x.Parts, func(k schema.IndexKey) bool { return k.Expr != "" })
 	})
+}
+
+// partitionAncestors returns the SQL of an array with the result of pg_partition_ancestors.
+func (b *binder) partitionAncestors(c invocation) string {
+	if !b.databaseIsPostgreSQL() {
+		return "'[]'" // the other dialects have no partitions
+	}
+	if b.System == nil {
+		b.check(c, pgsql.Unsupported(c.name+"() in this place", "call it in a statement of its own"))
+	}
+
+	b.useCatalog()
+	b.apply(c, b.System.Signature(c.name), types.Strict)
+	return call(c.name, b.sqls(c.args)...)
 }

@@ -59,8 +59,8 @@ func (b *binder) arrays(c invocation) (columns []column) {
 		} else {
 			add(call("jsonb_elements", values, "1"), text, "value")
 		}
-	case "pg_partition_ancestors": // there are no partitions
-		add("'[]'", types.Of(types.RegClass), "relid")
+	case "pg_partition_ancestors":
+		add(b.partitionAncestors(c), types.Of(types.RegClass), "relid")
 	case "json_array_elements_text", "jsonb_array_elements_text":
 		add(call("jsonb_elements", b.sql(b.coerce(x, jsonb)), "1"), text, "value")
 	default:

@@ -80,6 +80,7 @@ func (c *query) functions() map[string]builtin.Function {
 	define("pg_get_partition_constraintdef", "regclass -> text", func(a builtin.Args) any {
 		return c.definition(builtin.Args{a[0], int64(conditionPart)})
 	})
+	define("pg_partition_ancestors", "regclass -> oid[]", c.partitionAncestors)
 	define("acldefault", "any oid -> text[]", c.defaultACL)
 	define("col_description", "oid int4 -> text", c.comment)
 	define("obj_description", "oid name? -> text", func(a builtin.Args) any {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -70,4 +71,18 @@ func (c *catalog) addInheritedIndexes(t, parent *schema.Table) {
 			own = slices.Delete(own, i, i+1)
 		}
 	}
+}
+
+// partitionAncestors returns a partition or a partitioned table and those above it, as an array that the
+// binder expands. It is empty for other relations.
+func (c *query) partitionAncestors(a builtin.Args) any {
+	all := c.catalog()
+	table := func(name string) *schema.Table { return all.tables[strings.ToLower(name)] }
+
+	oids := []int64{}
+	t := table(all.stored[types.Int(a[0])].name)
+	for ; t != nil && (t.Partitioning != nil || t.PartitionOf != ""); t = table(t.PartitionOf) {
+		oids = append(oids, all.oids["class "+strings.ToLower(t.Name)])
+	}
+	return types.ArrayOf(oids)
 }
