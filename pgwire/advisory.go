@@ -110,7 +110,7 @@ func (e *executor) lock(key string, transaction bool) (err error) {
 }
 
 // tryLock takes an advisory lock for the transaction or the session, and reports whether it was available.
-// A new lock needs a lease, and then the leader's word that no statement holds it there.
+// A new lock needs a lease, and then a check that no other transaction holds it on the leader.
 func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 	if e.locks[key] == nil {
 		store := e.session.server.leases

@@ -21,7 +21,7 @@ func (s *session) databaseIsPostgreSQL() bool { return s.executor.databaseDialec
 
 // adoptDialect reads the dialect of a new session's database, and checks the settings of the
 // StartupMessage against it.
-// A database without the view that records a dialect needs nothing.
+// It does nothing if it cannot find the view that records the dialect.
 func (s *session) adoptDialect(ctx context.Context) error {
 	// Unlike reading the schema, this needs no quorum in a linearizable session.
 	_, err := s.sql.Describe(ctx, "SELECT 1 FROM "+dialect.View)

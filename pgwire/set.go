@@ -181,7 +181,7 @@ func (s *session) set(tokens []syntax.Token) error {
 }
 
 // configure changes a setting. A local change lasts until the transaction ends.
-// A change of trivet.consistency replaces the session of storage.
+// A change of trivet.consistency closes s.sql and opens another.
 func (s *session) configure(name, value string, local bool) (err error) {
 	key := strings.ToLower(name)
 	if key == "timezone" {

@@ -40,8 +40,8 @@ func (s *stream) begin(columns []bind.Column) error {
 	return nil
 }
 
-// row sends a DataRow. It instead passes the row to a local sink, or holds it if it exceeds the limit of
-// Execute.
+// row sends a DataRow. A local session passes the row to its sink instead, and rows beyond the count that
+// Execute asked for are held.
 func (s *stream) row(row []storage.SQLValue) (err error) {
 	if s.local != nil {
 		return s.local.row(row)

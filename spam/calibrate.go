@@ -158,7 +158,7 @@ func (h *Head) calibrate() (points [scoreBins]float64) {
 // points converts a score to the points used in verdicts. Calibration may only lower the score,
 // because it knows nothing about future kinds of ham.
 //
-// Raising scores ranks mail worse when it arrives in date order.
+// Letting it raise scores too separates spam from ham less well on mail in date order.
 func (m *Model) points(total float64) float64 {
 	if m.Ham == 0 || m.Spam == 0 {
 		return 0

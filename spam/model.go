@@ -184,7 +184,7 @@ func (m *Model) tokenSlot(f uint32, rng *rng) *slot {
 // learn trains the model on one message. The model must not be shared yet.
 //
 // A doubtful label shrinks only the regression's step. The counters take every lesson in full, because
-// discounting it there would confirm the model's own mistakes.
+// discounting doubtful ones there would confirm the model's own mistakes.
 func (m *Model) learn(features Features, unwanted bool, rng *rng) {
 	if m.slots == nil {
 		m.slots = make([]slot, slots)

@@ -34,7 +34,6 @@ func (s *Server) ifServing(cfg Config, next http.HandlerFunc) http.HandlerFunc {
 		case err == nil:
 			s.lastReady.Store(new(time.Now()))
 			next(w, r)
-		// On 404, HAProxy sends no new clients and keeps the open sessions.
 		case s.draining.Load() && r.URL.Query().Get("stopping") == "404":
 			answer(w, http.StatusNotFound, err.Error())
 		case s.excusesStall(r, electionGrace):

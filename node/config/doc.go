@@ -5,9 +5,9 @@
 // replicated state.
 //
 // A new setting needs a field of [Settings], a line in [Settings.Keys], and any default in
-// [Default]; then run "make reference". If a node that
-// joins should start with the same value, add the key to inheritedKeys in node/cluster. For a
-// setting that is replicated to the whole cluster, see package node/manifest instead.
+// [Default]; then run "make reference". If a node that joins should start with the same value, add
+// the key to inheritedKeys in node/cluster. For a setting that is replicated to the whole cluster,
+// see package node/manifest instead.
 //
 // limits.go passes limits on to the mail servers, and sql.go to SQL statements and transactions.
 // Limits of SQL connections go into the pgwire.Config in node/sql.go.

@@ -3,5 +3,5 @@
 //
 // checks.go lists the checks of the core. A feature declares its own in its feature.Part.
 // Those of the older features are here too, because the released [New] runs them without any feature.
-// "None: feature.Findings" means that a feature adds none to those.
+// A Part with "None: feature.Findings" may therefore still have checks in this package.
 package doctor

@@ -26,7 +26,7 @@ type filter struct {
 //
 // SQLite's RETURNING sees only the changed table. If it needs others, the join is computed first,
 // as the CTE pg_joined, in which RETURNING looks up each row.
-// The columns of the joined tables are changed to refer to that CTE.
+// In that case, or if the change streams, the joined tables' columns are made to refer to pg_joined.
 func (b *binder) filter(c *change, target *relation) *filter {
 	n := c.Change
 	f := &filter{target: target, Filter: pgrewrite.Filter{Alias: target.name, Where: "true"}}

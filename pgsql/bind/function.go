@@ -204,7 +204,7 @@ func (b *binder) substring(c invocation) value {
 }
 
 // onTimes binds the functions of dates and times under loose typing, and reports whether it has handled
-// the call. For age with two arguments it only converts those to local time.
+// the call. For age(a, b) it converts both arguments to local time, and reports false.
 func (b *binder) onTimes(c invocation) (value, bool) {
 	switch c.name {
 	case "now", "transaction_timestamp", "statement_timestamp", "clock_timestamp",
@@ -264,8 +264,8 @@ func (b *binder) truncate(c invocation) value {
 // fractions gives the scale of the time fields that have a fractional part.
 var fractions = map[string]int32{"epoch": 6, "second": 6, "millisecond": 3}
 
-// extract binds EXTRACT and date_part under loose typing. With a lenient operand a whole field is an
-// integer and any other a float; otherwise the types are PostgreSQL's.
+// extract binds EXTRACT and date_part under loose typing. The types are PostgreSQL's if the session or the
+// operand follows its rules. Otherwise a field with a fraction is a float, and any other an integer.
 func (b *binder) extract(c invocation) value {
 	x := c.arg(1)
 	function := "date_part"

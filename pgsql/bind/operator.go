@@ -59,7 +59,7 @@ func (b looseTyping) unary(n *syntax.Unary) value {
 	return v
 }
 
-// binary binds an operator with two operands. Those that no case names match patterns, like LIKE and ~.
+// binary binds an operator with two operands. The default case is pattern matching, such as LIKE and ~.
 func (b looseTyping) binary(n *syntax.Binary) value {
 	if borrowed.Has(n.Op) {
 		return b.operator(n, b.expr(n.X), b.expr(n.Y))

@@ -86,8 +86,8 @@ func (b *binder) find(columns []column, name string) *column {
 }
 
 // resolve finds a column. certain is false if a table with unknown columns might have it.
-// Under SQLite's rules it also finds result columns, and marks the scopes within the column's own as
-// correlated.
+// Under SQLite's rules it also finds result columns, and marks the subqueries between the name and its
+// table as correlated.
 func (b *binder) resolve(n *syntax.Name) (r *relation, c *column, certain bool) {
 	if b.parsedAsPostgreSQL() {
 		m, certain := b.lookup(n)

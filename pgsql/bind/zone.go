@@ -89,8 +89,8 @@ func (b *binder) withLocalClock(sql string) string {
 // Universal rewrites a default expression so that it does not depend on the session's time zone.
 func Universal(sql string) string { return withPresent(sql, "datetime('now')") }
 
-// withPresent replaces CURRENT_TIMESTAMP, CURRENT_DATE and CURRENT_TIME by the SQL now, or by its date or
-// time.
+// withPresent replaces CURRENT_TIMESTAMP, CURRENT_DATE and CURRENT_TIME in sql by the expression now, or
+// by its date or time.
 func withPresent(sql, now string) string {
 	words := map[string]string{
 		Now: now, "CURRENT_DATE": "date(" + now + ")", "CURRENT_TIME": "time(" + now + ")",

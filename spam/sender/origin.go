@@ -19,8 +19,8 @@ import (
 // ours holds this server's names and hosted domains. local means that the client's network has no
 // public names.
 //
-// The reasons for the two names share the points of the stronger. Only a trusted domain's ARC seal lifts
-// dmarc.fail.
+// The reasons for the reverse name and the HELO name together count only as much as the stronger. An ARC
+// seal lifts dmarc.fail only if its domain is trusted.
 func origin(m *spam.Message, ours []string, local bool) []spam.Reason {
 	var out []spam.Reason
 	if !local {

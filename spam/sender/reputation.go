@@ -31,7 +31,8 @@ func kindOf(r storage.Reputation) storage.ReputationKind {
 // proven, or else the envelope domain if SPF passes. Free mail domains, shared hosts and the networks of
 // large providers have no reputation. A message counts:
 //   - by its label, if it came by SMTP and a user trains it within the quota for the server-wide model;
-//   - as wanted, if its recipient knows or allows the sender, which alone earns negative points;
+//   - as wanted, if its recipient knows or allows the sender (without such a message, an author's
+//     reputation never lowers a score);
 //   - as unwanted, except for linked domains, if it has a virus.
 func reputationPoints(r storage.Reputation) float64 {
 	if r.Wanted+r.Unwanted < leastKnown {

@@ -71,7 +71,7 @@ func createTable(tls *libc.TLS, db, aux uintptr, argc int32, argv, into, message
 	return connectTable(tls, db, aux, argc, argv, into, message)
 }
 
-// connectTable is SQLite's xConnect callback. aux is the handle of a [tableSet], and the third argument
+// connectTable is SQLite's xConnect callback. aux is the handle of a [tableSet], and argv[2]
 // names the table.
 func connectTable(tls *libc.TLS, db, aux uintptr, argc int32, argv, into, _ uintptr) int32 {
 	set := tableSets.Of(aux)
@@ -140,9 +140,9 @@ const (
 
 // bestIndex selects the constraints that are passed to the table, and estimates the cost.
 //
-// Bytewise comparisons on key columns are passed to the table, and SQLite checks the rows again. The
-// planner is told that an equality with another table is a cheap lookup. It would otherwise put mail
-// outermost, and might pair each message with each open order.
+// Bytewise comparisons on key columns are passed to the table, and SQLite checks the rows again. With
+// [Table.Hashes], the planner is told that an equality with another table is a cheap lookup. It would
+// otherwise put mail outermost, and might pair each message with each open order.
 func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 	t := connectedTables.Of(cptr.At[tableHead](pointer).id)
 	info := cptr.At[lib.Tsqlite3_index_info](infoPointer)
@@ -252,7 +252,7 @@ func sorts(tls *libc.TLS, infoPointer uintptr, t *Table, q TableQuery) bool {
 }
 
 // passedAs returns the operator with which a column is told of the usable constraint i, if it is.
-// For an IN list, it also asks SQLite to pass all values at once.
+// If that is [OpIn], it also asks SQLite to pass all values at once.
 func passedAs(tls *libc.TLS, info uintptr, i int32, column TableColumn, op Op) (Op, bool) {
 	collation := "BINARY" // which compares as Go does
 	if name := lib.Xsqlite3_vtab_collation(tls, info, i); name != 0 {

@@ -124,8 +124,8 @@ func (s *Session) control(sql string, kind StatementKind, privilege Privilege) e
 }
 
 // startIdleTimer limits the time until the transaction's next statement, and ends the transaction
-// sooner if its total time runs out. Unless that is configured, it also ends [DefaultTransactionTime]
-// after the last write. The session stays open.
+// sooner if its total time runs out. If no total time is configured, the transaction also ends
+// [DefaultTransactionTime] after the last write. The session stays open.
 func (s *Session) startIdleTimer() {
 	t := s.tx
 	left := min(s.db.engine.Limits.IdleTime, time.Until(t.until))

@@ -92,8 +92,8 @@ func (d *Database) walExceedsShare() bool {
 	return spill.WALSize(d.path) > max(d.engine.Disk.Available(), spill.LongWAL)
 }
 
-// runDrain waits for the present readers and a checkpoint, and then admits new readers. It sets the size
-// for the next drain to half as much again as the WAL has then.
+// runDrain waits for the present readers and a checkpoint, and then admits new readers. If the WAL stays
+// long, the next drain waits until it has grown by half, or space is tight.
 func (d *Database) runDrain(current *drain) {
 	defer close(current.done)
 	defer d.wal.drain.Store(nil)

@@ -11,8 +11,8 @@ import (
 
 // unsubscribe removes the visitor from the mailing list that a message came from.
 //
-// The server sends a one-click request (RFC 8058) if that is validly signed. Otherwise a draft or the
-// list's page opens.
+// It sends a one-click request (RFC 8058), for which the message must be validly signed. For other
+// messages, the page links to a draft or to the list's page instead.
 func (m *composer) unsubscribe(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	err := m.user(v).Unsubscribe(r.Context(), parseRef(r.PostFormValue("sel")))
 	if failure, ok := errors.AsType[*service.UnsubscribeError](err); ok {

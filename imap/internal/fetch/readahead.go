@@ -14,7 +14,7 @@ import (
 // that, a block at a time, while the session writes.
 //
 // The goroutines last for a batch of rows, so their stacks grow once, and the compressed bytes share a
-// pooled buffer. Sections are read by the session, 256 KiB compressed at a time.
+// pooled buffer. The session itself reads sections of a message, 256 KiB of compressed bytes at a time.
 const (
 	// blockSize is the size of storage's chunks, so no chunk is decompressed twice.
 	blockSize = 128 << 10

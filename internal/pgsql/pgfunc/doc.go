@@ -28,6 +28,6 @@
 // of package bind. An [Accumulator] must not grow, so an aggregate that needs all values collects
 // them in an array, as json_agg does. Those with WITHIN GROUP are in ordered.go.
 //
-// A function shares its body with package builtin wherever their results agree. The others, such as format
-// and LIKE, keep two, because indexes store the results of both.
+// A function shares its body with package builtin wherever their results agree. Where they differ, as for
+// format and LIKE, each package keeps its own, because indexes store the results of both.
 package pgfunc

@@ -6,9 +6,9 @@
 // the session in a [Report] that returns with the result.
 //
 // A new function needs an entry in a group of [All], and a declaration in package pgfunc by which
-// the binder finds it; statement_timestamp is an example. Add it to sessionFunctions in package
-// pgddl too, so that it does not count as immutable. Set a new field of Context in pgwire's
-// executor.inTransaction.
+// the binder finds it; statement_timestamp is an example. Add its name, with the prefix pg_, to
+// sessionFunctions in package pgddl too, so that it does not count as immutable. Set a new field of
+// Context in pgwire's executor.inTransaction.
 package sqlfunc
 
 import (
