@@ -13,7 +13,8 @@ import (
 var loosePath = lazyregexp.New(`^(?:<[^<>@]*<([^<>\s]+?)\.?>\s*>|[^<>@]*<\s*([^<>\s]+?)\.?\s*>|([^<>\s]+?)\.?)( [^<]*(?:<>.*)?)?$`)
 
 // parsePath parses the argument of MAIL or RCPT after its colon, and returns the parameters too. An
-// address that is only a name gives a path without a domain.
+// address that is only a name gives a path without a domain. [envelope.ParsePath] drops a source
+// route, so the result does not show whether there was one.
 func parsePath(text string) (path envelope.Path, parameters string, ok bool) {
 	if path, parameters, ok := envelope.ParsePath(text); ok {
 		return path, parameters, true

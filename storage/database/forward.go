@@ -175,6 +175,7 @@ func (d *Database) Hold(ctx context.Context, most time.Duration) (release func()
 func holdTime(took time.Duration) time.Duration { return min(max(took+took/2, HoldTime), MaxHold) }
 
 // hold takes the write lock on the leader, for a transaction whose last attempt ran for took.
+// FOR UPDATE and BEGIN IMMEDIATE pass [MaxHold] instead. The lock expires after [holdTime].
 func (d *Database) hold(ctx context.Context, took time.Duration) (release func(), had bool) {
 	most := holdTime(took)
 	release, asked := d.host.HoldElsewhere(ctx, most)

@@ -92,6 +92,7 @@ func (c heldCopy) addresses() (all []string) {
 	return all
 }
 
+// heldRecipients returns the remote addresses whose copies the spam verdict holds back.
 func (b *dispatch) heldRecipients() (all []string) {
 	for _, c := range b.Held {
 		all = append(all, c.addresses()...)

@@ -95,6 +95,8 @@ func asInt8(n *big.Int) int64 {
 
 const degree = math.Pi / 180
 
+// floatFunctions holds the functions of one float8 that every feature level has. A new one needs its
+// own entry in [floats], marked with since.
 var floatFunctions = map[string]func(float64) float64{
 	"cbrt ||/": math.Cbrt, "ceil ceiling": math.Ceil, "floor": math.Floor, "trunc": math.Trunc,
 	"round": math.RoundToEven, "sin": math.Sin, "cos": math.Cos, "tan": math.Tan,
