@@ -154,8 +154,8 @@ func namesIndex(n *syntax.Change, x schema.Index) bool {
 
 // partitionAncestors returns the SQL of an array with the result of pg_partition_ancestors.
 func (b *binder) partitionAncestors(c invocation) string {
-	if !b.databaseIsPostgreSQL() {
-		return "'[]'" // the other dialects have no partitions
+	if !b.databaseIsPostgreSQL() || b.nesting > 0 {
+		return "'[]'" // the other dialects have no partitions, and a view of an earlier release keeps its result
 	}
 	if b.System == nil {
 		b.check(c, pgsql.Unsupported(c.name+"() in this place", "call it in a statement of its own"))

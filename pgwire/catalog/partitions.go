@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -73,16 +74,29 @@ func (c *catalog) addInheritedIndexes(t, parent *schema.Table) {
 	}
 }
 
-// partitionAncestors returns a partition or a partitioned table and those above it, as an array that the
-// binder expands. It is empty for other relations.
+// partitionAncestors returns a table or an index of a partition tree and those above it, as an array that
+// the binder expands. It is empty for other relations.
 func (c *query) partitionAncestors(a builtin.Args) any {
-	all := c.catalog()
-	table := func(name string) *schema.Table { return all.tables[strings.ToLower(name)] }
+	// lookUp returns a column of the first row of a relation that has an OID as its key, or 0.
+	lookUp := func(relation, key string, oid int64, column string) int64 {
+		r := relations()[relation]
+		set := c.rowsOf(r)
+		found := set.index(r.places[key])[oid]
+		if found == nil {
+			return 0
+		}
+		return types.Int(set.rows[found[0]][r.places[column]])
+	}
 
-	oids := []int64{}
-	t := table(all.stored[types.Int(a[0])].name)
-	for ; t != nil && (t.Partitioning != nil || t.PartitionOf != ""); t = table(t.PartitionOf) {
-		oids = append(oids, all.oids["class "+strings.ToLower(t.Name)])
+	first := types.Int(a[0])
+	var oids []int64
+	for oid := first; oid != 0; oid = lookUp("pg_inherits", "inhrelid", oid, "inhparent") {
+		oids = append(oids, oid)
+	}
+
+	table := cmp.Or(lookUp("pg_index", "indexrelid", first, "indrelid"), first)
+	if len(oids) < 2 && lookUp("pg_partitioned_table", "partrelid", table, "partrelid") == 0 {
+		return "[]"
 	}
 	return types.ArrayOf(oids)
 }
