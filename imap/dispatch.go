@@ -120,6 +120,9 @@ func (s *session) dispatch(d *wire.Decoder) error {
 	return nil
 }
 
+// perform looks up and runs a command, and sends the updates that precede its tagged response. The
+// editor may hold commands of one name to write them together; any other command has those answered
+// first.
 func (s *session) perform(c *command.Call) error {
 	v, err := s.lookup(c)
 	if err != nil || c.Name != s.editor.Held() {

@@ -36,6 +36,7 @@ func (s *session) id(c *command.Call) error {
 	return nil
 }
 
+// idArguments parses the arguments of ID, and returns each field as "name=value".
 func idArguments(c *command.Call) ([]string, error) {
 	c.SP()
 	if c.TryWord("NIL") {

@@ -12,6 +12,8 @@ func (s *session) selectMailbox(c *command.Call) error { return s.open(c, false)
 // examine answers EXAMINE (RFC 9051 section 6.3.3).
 func (s *session) examine(c *command.Call) error { return s.open(c, true) }
 
+// open selects a mailbox for SELECT or EXAMINE. Unless the command has a syntax error, the previous
+// mailbox is deselected even if the new one cannot be opened.
 func (s *session) open(c *command.Call, readOnly bool) error {
 	c.SP()
 	name := c.Mailbox(s.UTF8())

@@ -49,7 +49,8 @@ func (n *Node) mountAdministration() error {
 	return err
 }
 
-// Operate implements [admin.Operations].
+// Operate implements [admin.Operations]. It runs the named operation on behalf of an account, and
+// reports it to the journal. in and out pass through JSON, as on the control socket.
 func (a administration) Operate(
 	ctx context.Context, by storage.Account, name string, in, out any,
 ) error {

@@ -15,7 +15,7 @@ import (
 	"trivet/internal/protocol/jmap/settings"
 )
 
-// newJMAPServer returns the JMAP server with its modules.
+// newJMAPServer returns the JMAP server with its modules. It also sets n.jmapPush.
 func (n *Node) newJMAPServer() *jmap.Server {
 	s := jmap.New(jmap.Config{
 		Store:   n.Store,

@@ -55,6 +55,7 @@ type moveLog struct {
 	steps []moveStep
 }
 
+// put records a step with a new status, in place of any earlier step for its account and kind.
 func (l *moveLog) put(step moveStep, status string, texts ...web.Phrase) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,6 +116,7 @@ type moveTask struct {
 	user, password string
 }
 
+// plan checks a request, and returns a task for each login at each of the given servers.
 func (m moveIn) plan(ctx context.Context, in moveRequest) (tasks []moveTask, _ error) {
 	if _, err := migrate.ParseServer(in.IMAP); in.IMAP != "" && err != nil {
 		return nil, web.Refusal(storage.KindInvalid, mail.HitchServer.Key())
@@ -148,6 +150,8 @@ func (m moveIn) plan(ctx context.Context, in moveRequest) (tasks []moveTask, _ e
 	return tasks, nil
 }
 
+// begin checks a request, and starts the job that runs its imports. [moveIn.show] reports their
+// progress.
 func (m moveIn) begin(ctx context.Context, in moveRequest) (control.Nothing, error) {
 	tasks, err := m.plan(ctx, in)
 	if err != nil {
@@ -168,6 +172,7 @@ func (m moveIn) begin(ctx context.Context, in moveRequest) (control.Nothing, err
 		})
 }
 
+// run performs one import. Its outcome, including a failure, goes to the node's moveLog.
 func (m moveIn) run(ctx context.Context, actor string, task moveTask) {
 	if ctx.Err() != nil {
 		m.node.moves.put(task.moveStep, "fail", web.NewPhrase(mail.HitchStopped.Key()))

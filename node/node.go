@@ -331,7 +331,8 @@ func (n *Node) ready() error {
 // serving returns nil if clients should be sent to this node, and otherwise the reason.
 func (n *Node) serving() error { return cmp.Or(n.Raft.Serving(), n.ready()) }
 
-// answerCheck is like serving, for a request to /readyz.
+// answerCheck is like serving, for a request to /readyz. If the node serves, it also records the check,
+// so that a shutdown knows that a balancer is watching.
 func (n *Node) answerCheck(from netip.Addr) error {
 	err := n.serving()
 	if err == nil {

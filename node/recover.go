@@ -133,6 +133,7 @@ func endRecovery(
 	return r, forgetRecovery(d)
 }
 
+// forgetRecovery durably removes recoveringFile, so that the next start resumes no recovery.
 func forgetRecovery(d datadir.Dir) error {
 	return errors.Join(os.Remove(d.Path(recoveringFile)), datadir.SyncDir(string(d)))
 }

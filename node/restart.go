@@ -46,6 +46,8 @@ func (n *Node) transferLeadership(ctx context.Context) {
 // commitsTimeout is how long a stopping leader waits for its SQL commits before it resigns.
 const commitsTimeout = 20 * time.Second
 
+// finishOwnCommits lets a leader with peers wait, up to commitsTimeout, for the SQL commits under way.
+// A transfer of leadership would roll them back.
 func (n *Node) finishOwnCommits(ctx context.Context) {
 	if !n.Leads() || n.Raft.Single() {
 		return

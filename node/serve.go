@@ -109,6 +109,8 @@ func (n *Node) waitForMail(ctx context.Context) {
 	}
 }
 
+// lacksState reports whether the node must fetch the state from others, because it is joining or its
+// own is damaged.
 func (n *Node) lacksState() bool { return n.Dir.Joining() || n.Store.Damaged() != nil }
 
 // serviceGroup tracks the running services.

@@ -17,7 +17,8 @@ import (
 )
 
 // earlyServices returns the services that start before the node is ready, so that its status can be
-// seen: the control socket first, then HTTP.
+// seen: the control socket first, then HTTP. It also creates the web server and the SQL API, and mounts
+// the pages.
 func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 	socket, err := control.Listen(n.Dir)
 	if err != nil {
@@ -80,7 +81,8 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 	return services, nil
 }
 
-// mailServices returns the services that need the state: the mail protocols, SQL and the proxy.
+// mailServices returns the services that need the state: the mail protocols, SQL and the proxy. It
+// creates their servers and the authenticator, which enables logins on the web too.
 func (n *Node) mailServices(open config.Listeners) ([]service, error) {
 	key, err := n.cluster.ReadSharedLoginKey(context.Background())
 	if err != nil {

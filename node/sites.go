@@ -36,6 +36,8 @@ func (p sitePages) Deploy(
 	return json.Marshal(control.WithLists(result))
 }
 
+// WithToken authenticates a token for a site. The returned account has only an Address, which names the
+// actor for the journal.
 func (p sitePages) WithToken(
 	ctx context.Context, site, secret string,
 ) (context.Context, storage.Account, error) {

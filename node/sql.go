@@ -18,7 +18,8 @@ func (n *Node) translateSQL() {
 	n.Store.SetSQLTranslator(n.translator.Translate)
 }
 
-// sqlServices returns the SQL services of the control socket and of the sql listener.
+// sqlServices returns the SQL services of the control socket and of the sql listener. It also gives the
+// store its means to wait for the leader, forward to it, and check the nodes' disks.
 func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authenticator) []service {
 	n.Store.SetSQLBarrier(n.ReadBarrier)
 	n.Store.SetSQLElsewhere(n.AskSQL, n.Raft.FollowsLeader)

@@ -75,6 +75,7 @@ func readInitialData(plan founding.Plan) (initialData, error) {
 	return first, nil
 }
 
+// readVerifier reads a password from a file, checks its length, and derives the verifier to store.
 func readVerifier(passwordFile string) (storage.Verifier, error) {
 	password, err := founding.ReadSecret(passwordFile)
 	if err != nil {

@@ -53,6 +53,8 @@ func (n *Node) mountSieve() error {
 	return sieve.Mount(sieve.Config{Shell: n.shell, Store: n.Store, Mail: n.mail, NoteChange: n.journal.NoteChange})
 }
 
+// mountLinks mounts the pages that signed links open: those of the spam filter, and those for leaving a
+// list.
 func (n *Node) mountLinks() error {
 	links := linkPages{n.spam.Backend(), n.dbmail.Lists(n.outbound.Unsubscriber())}
 	return release.Mount(n.shell, links, senders.ProofBits)

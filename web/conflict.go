@@ -94,6 +94,8 @@ func (s *Shell) unlessChanged(seen htmlform.Stamp, h Handler) Handler {
 	}
 }
 
+// parseForm parses the body of a POST, whether it is URL-encoded or multipart. It ignores other
+// methods.
 func parseForm(r *http.Request) error {
 	if r.Method != http.MethodPost {
 		return nil

@@ -87,6 +87,8 @@ func readyzLeader(leads func() bool) http.HandlerFunc {
 	}
 }
 
+// noMail returns the reason why the node accepts no mail, or nil. room is [Config.Room], and may be
+// nil.
 func noMail(room func() error) error {
 	if room == nil {
 		return nil
@@ -94,6 +96,7 @@ func noMail(room func() error) error {
 	return room()
 }
 
+// answer sends a line of plain text that must not be cached.
 func answer(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("X-Content-Type-Options", "nosniff")

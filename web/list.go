@@ -12,6 +12,7 @@ import (
 // listRows is the number of rows on one page of a list.
 const listRows = 100
 
+// listRequest returns the page and the search that a URL asks of the named list.
 func listRequest(query url.Values, name string) paging.Request {
 	r := paging.Parse(query, name+"-")
 	r.Limit = listRows

@@ -36,6 +36,8 @@ func (s *Shell) loginParty(r *http.Request) (*webauthn.WebAuthn, error) {
 	return s.relyingParty(r)
 }
 
+// newRelyingParty returns the WebAuthn relying party for the request's host, which the caller must have
+// checked.
 func newRelyingParty(r *http.Request) (*webauthn.WebAuthn, error) {
 	name := hostname(r.Host)
 	scheme := "https"
@@ -129,8 +131,9 @@ func marshalChallenge(name string, question any, session webauthn.SessionData) (
 	return json.Marshal(passkeyChallenge{Name: name, Options: options, Session: session})
 }
 
-// verifyPasskey reports whether one of the account's passkeys signed the challenge, and records
-// that passkey in use.
+// verifyPasskey reports whether one of the account's passkeys signed the challenge in data. If so, it
+// sets use.Factor and use.Counter for the caller to store. Any error, or a sign of a cloned key, gives
+// false.
 func (s *Shell) verifyPasskey(r *http.Request, who auth.Identity, have storage.SecondFactor, data []byte, answer string, use *storage.FactorUse) bool {
 	var challenge passkeyChallenge
 	if json.Unmarshal(data, &challenge) != nil {

@@ -22,6 +22,7 @@ type preferenceStore interface {
 
 var _ preferenceStore = (*storage.Store)(nil)
 
+// saveLanguage stores the language in which the server writes to an account. A failure is only logged.
 func (s *Shell) saveLanguage(ctx context.Context, account int64, language string) {
 	if s.preferences == nil {
 		return

@@ -191,6 +191,8 @@ func (s *Shell) attemptSecondFactor(r *http.Request, who auth.Identity, check fu
 	return (*authenticator).SecondFactor(r.Context(), auth.Channel{Remote: remoteAddr(r), Secure: true, Service: auth.ServiceWeb}, who, check)
 }
 
+// refuseSecond asks for the second factor again, with the reason for err, or restarts a login that has
+// expired. It returns any other error.
 func (s *Shell) refuseSecond(w http.ResponseWriter, r *http.Request, v *Visit, page secondPage, pending storage.Pending, err error) error {
 	status := http.StatusForbidden
 	var throttled *auth.ThrottledError
@@ -215,8 +217,8 @@ func (s *Shell) refuseSecond(w http.ResponseWriter, r *http.Request, v *Visit, p
 	return s.renderSecond(w, r, v, page, pending, status)
 }
 
-// verifyCode reports whether code is a current TOTP code or a recovery code of the account, and
-// records the match in use.
+// verifyCode reports whether code is a current TOTP code or a recovery code of the account. It fills in
+// use, which the caller must pass to UseFactor so that the code works only once.
 func verifyCode(have storage.SecondFactor, code string, now time.Time, use *storage.FactorUse) bool {
 	code = plainCode(code)
 	for _, f := range have.Factors {

@@ -86,6 +86,8 @@ func (s *Shell) renderSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
 }
 
 // confirmPassword checks the password that accompanies a change. It returns status 0 on success.
+// Otherwise problem is a key of the catalogue. A user of single sign-on may omit the password for
+// freshLogin after logging in.
 func (s *Shell) confirmPassword(r *http.Request, v *Visit) (status int, problem string) {
 	if r.PostFormValue("current") == "" && s.federated(r.Context(), v) {
 		if s.now().Sub(v.Session.Created) > freshLogin {
@@ -160,6 +162,8 @@ type pendingTOTP struct {
 
 const totpKeyLength = 20 // bytes; RFC 4226 section 4, R6
 
+// newTOTP begins the enrolment of an authenticator app. Its new key stays pending until [Shell.addTOTP]
+// gets a valid code.
 func (s *Shell) newTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	if ok, err := s.requirePassword(w, r, v); !ok {
 		return err
@@ -276,6 +280,7 @@ func QR(w http.ResponseWriter, text string) error {
 	return nil
 }
 
+// addTOTP completes the session's pending enrolment, if the posted code fits its key.
 func (s *Shell) addTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	var e pendingTOTP
 	if err := s.enrolment(r, v, storage.PendingTOTP, &e); err != nil {
@@ -346,6 +351,7 @@ func (s *Shell) showOnce(w http.ResponseWriter, r *http.Request, v *Visit, page 
 	return s.Render(w, r, v, View{Title: page.Title, Page: s.pages.shown, Data: page, Narrow: true})
 }
 
+// newPasskey begins the enrolment of a passkey. It stores the challenge that [Shell.addPasskey] checks.
 func (s *Shell) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	if ok, err := s.requirePassword(w, r, v); !ok {
 		return err
@@ -405,6 +411,7 @@ func (s *Shell) renderPasskey(w http.ResponseWriter, r *http.Request, v *Visit,
 	return s.Render(w, r, v, View{Title: "security.add-passkey", Page: s.pages.enrol, Data: page, Refusal: refusalOf(page.Problem), Modules: []string{"passkey.js"}, Status: status})
 }
 
+// addPasskey completes the session's pending enrolment, if the browser's response fits its challenge.
 func (s *Shell) addPasskey(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	var challenge passkeyChallenge
 	if err := s.enrolment(r, v, storage.PendingPasskey, &challenge); err != nil {

@@ -215,6 +215,7 @@ func (s *Server) dropSilent() {
 // Shell returns the shell on which pages are mounted, or nil if the server has no pages.
 func (s *Server) Shell() *Shell { return s.shell }
 
+// newMux returns the routes other than pages: health checks, metrics, discovery and cfg.Handlers.
 func (s *Server) newMux(cfg Config, registry *prometheus.Registry) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", healthz)

@@ -52,7 +52,9 @@ func sessionCookieOf(r *http.Request) (*http.Cookie, error) {
 	return c, err
 }
 
-// visit identifies the request's user, language and time zone.
+// visit identifies the request's user, language and time zone. Without a valid session, the visitor is
+// anonymous, which is no error. It also renews a session whose last recorded use is older than
+// sessionTouch.
 func (s *Shell) visit(r *http.Request) (*Visit, error) {
 	v := &Visit{Language: languageOfRequest(r), Zone: zoneOf(r), single: s.single != nil && s.single(),
 		host: s.publicHost(r)}

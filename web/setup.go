@@ -144,6 +144,8 @@ func (w *wizard) showBegin(rw http.ResponseWriter, r *http.Request, v *Visit) er
 	return w.renderBegin(rw, r, v, beginPage{Address: account.Address}, err, http.StatusOK)
 }
 
+// renderBegin shows the page of the setup link. If err is of KindNotFound, the page says that the link
+// is no longer valid; any other error is returned.
 func (w *wizard) renderBegin(
 	rw http.ResponseWriter, r *http.Request, v *Visit, page beginPage, err error, status int,
 ) error {

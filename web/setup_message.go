@@ -54,6 +54,8 @@ func (w *wizard) showMessage(rw http.ResponseWriter, r *http.Request, v *Visit) 
 	return w.renderMessage(rw, r, v, page, r.URL.Query()["id"], http.StatusOK)
 }
 
+// renderMessage shows the traces of the test messages with the first two ids, and of the visitor's
+// recent incoming mail.
 func (w *wizard) renderMessage(
 	rw http.ResponseWriter, r *http.Request, v *Visit, page setupPage, ids []string, status int,
 ) error {

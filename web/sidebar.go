@@ -32,6 +32,8 @@ func (s *Shell) AddSettings(heading sidebar.Heading, pages ...sidebar.Link) {
 	s.AddSearch(source)
 }
 
+// side returns the side bar of a page: the first added one that claims it, or else that of the settings
+// if the page is among them. It returns nil for other pages, and before login.
 func (s *Shell) side(r *http.Request, v *Visit) []sidebar.Group {
 	if !v.LoggedIn() {
 		return nil

@@ -74,6 +74,8 @@ func makeAbsolute(paths ...*string) (err error) {
 	return nil
 }
 
+// drill runs a trial restore from the source in args, or else from the default one, and prints the
+// result. A failed drill is an error.
 func (c backupCommands) drill(ctx context.Context, args []string, o drillOptions) (err error) {
 	var result backups.Drilled
 	if len(args) > 0 {

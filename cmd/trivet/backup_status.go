@@ -35,6 +35,7 @@ func (c backupCommands) backupClaimCommand() *cobra.Command {
 		})
 }
 
+// claim makes this server the writer of the destination in args, or else of the scheduled one.
 func (c backupCommands) claim(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return c.node().Do(cmd.Context(), "backup.claim", control.Nothing{}, &control.Nothing{})

@@ -73,6 +73,8 @@ func verdictOn(found backup.Checked, all bool) error {
 	return errors.New("the newest state can be restored, but other backups are damaged; see 'trivet backup remove'")
 }
 
+// verifyBackups checks the backup that at selects, or all, and reports the result to the node. Damage
+// is listed in found; a location without backups is an error.
 func (c backupCommands) verifyBackups(
 	ctx context.Context, location, at string, quiet bool,
 ) (found backup.Checked, err error) {

@@ -34,7 +34,9 @@ func refuseGuessedCommand(cmd *cobra.Command, args []string) error {
 // formerDestinations are the subcommands of 'backup' that earlier releases took for a directory.
 var formerDestinations = []string{"status", "drill", "claim"}
 
-// keepDestination lets a command line that has been backing up to such a directory go on doing so.
+// keepDestination lets a command line that has been backing up to such a directory go on doing so. If
+// the directory exists and args fit the plain 'backup DEST', it removes the subcommand of that name
+// from root.
 func keepDestination(c *cli.Invocation, root *cobra.Command, args []string) {
 	cmd, rest, err := root.Find(args)
 	if err != nil || !slices.Contains(formerDestinations, cmd.Name()) || cmd.Parent().Name() != "backup" || !isDirectory(cmd.Name()) {

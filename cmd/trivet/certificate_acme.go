@@ -75,6 +75,8 @@ func (c certificateCommands) certificateACMECommand() *cobra.Command {
 	return cmd
 }
 
+// agreement returns true for --agree, false for --off, and nil for neither, which leaves the setting
+// unchanged.
 func agreement(agree, off bool) (*bool, error) {
 	switch {
 	case agree && off:
@@ -85,6 +87,8 @@ func agreement(agree, off bool) (*bool, error) {
 	return nil, nil
 }
 
+// readRoots returns the content of the --root file. An empty path gives an empty text, which removes
+// the configured roots.
 func readRoots(path string) (*string, error) {
 	if path == "" {
 		return &path, nil

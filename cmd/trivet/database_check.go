@@ -75,6 +75,7 @@ func (c databaseCommands) checkDump(ctx context.Context, path string, strict boo
 // dumpDatabase names the database into which a dump is loaded.
 const dumpDatabase = "dump"
 
+// checkBodies checks the function bodies of the loaded dump, and adds those that would fail to report.
 func checkBodies(ctx context.Context, store *storage.Store, report *dumpcheck.Report) error {
 	session, err := store.OpenSQL(ctx, storage.SQLUser{Operator: true}, dumpDatabase, storage.ConsistencySession)
 	if err != nil {

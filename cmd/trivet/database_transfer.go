@@ -151,6 +151,7 @@ func tableCount(n int) string {
 	return fmt.Sprintf("%d tables", n)
 }
 
+// printCopied prints the result of copying into a database. It also fails if the copy is incomplete.
 func printCopied(c *cli.Invocation, r transfer.Copied) error {
 	err := c.Print(r, func(w io.Writer) {
 		fmt.Fprintf(w, "%d rows of %s are in %s\n", r.Rows, tableCount(r.Tables), r.Database)

@@ -101,6 +101,8 @@ func demoAccounts() []demoAccount {
 	}
 }
 
+// demo sets up and serves a single node with sample data until ctx ends. fallback allows free ports in
+// place of busy ones. keep only tells the user whether the directory stays.
 func (c nodeCommands) demo(ctx context.Context, s config.Settings, keep, fallback bool) error {
 	accounts := demoAccounts()
 	if err := c.prepareDemo(ctx, &s, accounts[0]); err != nil {

@@ -189,7 +189,8 @@ func (c nodeCommands) watchDemoNode(ctx context.Context, n *demoNode) {
 	}
 }
 
-// waitReady waits until the node is ready and the cluster has the given number of voters.
+// waitReady waits until the node is ready and the cluster has the given number of voters. It then sets
+// n.Listen to the node's actual addresses.
 func (n *demoNode) waitReady(ctx context.Context, voters int) error {
 	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()

@@ -25,6 +25,7 @@ func (c mailboxCommands) exportCommand() *cobra.Command {
 	return cmd
 }
 
+// exportTo returns the subcommand of 'export' for the format that target writes.
 func (c mailboxCommands) exportTo(
 	use, short string, target func(path string) (migrate.Target, error),
 ) *cobra.Command {

@@ -139,6 +139,7 @@ func (im *imapImport) runTokenCommand(ctx context.Context, user string) (string,
 	return words[0], nil
 }
 
+// open logs in to the source server as user, on a new connection.
 func (im *imapImport) open(ctx context.Context, user string) (*migrate.IMAP, error) {
 	src := im.source
 	src.User = user

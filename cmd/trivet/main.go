@@ -9,6 +9,7 @@ import (
 	"trivet/app/wire"
 )
 
+// main runs a command line, or the child process in which a node runs an application.
 func main() {
 	if len(os.Args) == 2 && os.Args[1] == wire.Command {
 		os.Exit(child.Main())

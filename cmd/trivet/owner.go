@@ -54,7 +54,9 @@ func (c nodeCommands) runAsOwner(root *cobra.Command) {
 	}
 }
 
-// dropRoot switches to the owner of the data directory if the process runs as root.
+// dropRoot switches to the owner of the data directory if the process runs as root. A backup into a
+// directory that only root can write stays with root. A command that installs into the default
+// directory first gives that to serviceUser, if it is empty.
 func (c nodeCommands) dropRoot(command string, args []string) error {
 	if !owner.Current().IsRoot() {
 		return nil

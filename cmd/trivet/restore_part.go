@@ -29,6 +29,8 @@ func partFlags(cmd *cobra.Command, p *backups.Part) {
 	flags.StringVar(&p.As, "as", "", "name of the restored database; empty: its original name")
 }
 
+// restorePart restores a site, a database or an account's data into the running node, and prints the
+// result.
 func (c backupCommands) restorePart(ctx context.Context, part *backups.Part) error {
 	if part.Site != "" {
 		result, err := part.RestoreSite(ctx)

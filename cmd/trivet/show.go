@@ -65,6 +65,8 @@ func addShowCommands(c *cli.Invocation, root *cobra.Command) {
 	}
 }
 
+// showCommand returns the noun's 'show', which runs list and prints the rows that its further arguments
+// select.
 func (n listedNoun) showCommand(c *cli.Invocation, list *cobra.Command) *cobra.Command {
 	inherited := strings.Fields(list.Use)[1:]
 	names := slices.Concat(inherited, strings.Fields(n.arguments))

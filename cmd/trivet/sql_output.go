@@ -77,6 +77,8 @@ func isNumber(oid uint32) bool {
 	return false
 }
 
+// sheetValue converts a value in PostgreSQL's text format for a spreadsheet: to nil for NULL, to a
+// number if the type oid is numeric, and otherwise to a string.
 func sheetValue(v []byte, oid uint32) any {
 	if v == nil {
 		return nil

@@ -274,6 +274,8 @@ func (s *sqlShell) interactive(ctx context.Context) error {
 	}
 }
 
+// sqlHistory returns the path of the history file, and creates its directory. If that fails, it returns
+// the null device, so that the shell works without a history.
 func sqlHistory() string {
 	dir, err := os.UserConfigDir()
 	if err != nil {

@@ -48,6 +48,7 @@ func (c nodeCommands) statusCommand() *cobra.Command {
 		})
 }
 
+// read asks the node for everything but o.Cluster. A request that fails is added to o.Problems.
 func (o *overview) read(ctx context.Context, c *cli.Invocation) {
 	ask := func(what, operation string, in, out any) {
 		if err := c.Ask(ctx, operation, in, out); err != nil {

@@ -57,6 +57,7 @@ func (c nodeCommands) temporaryNode(ctx context.Context, s config.Settings, read
 	return c.serve(ctx, node.Options{Settings: s, Log: config.NewLogger(c.Err, s), AnyPort: true}, ready)
 }
 
+// ensureAccount creates an account and its domain, unless they exist.
 func ensureAccount(ctx context.Context, n *node.Node, a demoAccount) error {
 	_, err := n.Store.CreateDomain(ctx, outbound.DomainPart(a.Address))
 	if err == nil || storage.KindOf(err) == storage.KindExists {

@@ -33,6 +33,8 @@ func (c nodeCommands) verifyCommand() *cobra.Command {
 // errDamaged makes the command fail after the problems have been printed.
 var errDamaged = errors.New("the state is damaged; see the problems above")
 
+// verify has the running node check its state, or checks the files of a stopped one unless nodes are to
+// be compared. It prints the result, and returns errDamaged if there are problems.
 func (c nodeCommands) verify(ctx context.Context, in integrity.VerificationRequest, changes bool) error {
 	var found integrity.Verified
 	err := control.NewClient(c.Dir).Do(ctx, "verify", in, &found)

@@ -44,6 +44,7 @@ func (s *Store) KeepsPrivilege(
 	}, err
 }
 
+// cachedAccess is [Store.sqlAccess], cached for the catalogue generation asOf.
 func (s *Store) cachedAccess(
 	ctx context.Context, asOf uint64, user SQLUser, name string,
 ) (accessResult, error) {
@@ -52,6 +53,8 @@ func (s *Store) cachedAccess(
 	})
 }
 
+// sqlAccess looks up a database and the user's privilege on it. A missing or forbidden database is no
+// error: the privilege is then PrivilegeNone.
 func (s *Store) sqlAccess(ctx context.Context, user SQLUser, name string) (a accessResult, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
 		if a.id, a.may, err = databaseOf(c, user, name); err != nil {

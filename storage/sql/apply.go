@@ -48,6 +48,8 @@ func liveDatabase(t *engine.Tx, op, name string) (id int64, err error) {
 	return id, err
 }
 
+// liveAccount returns the ID of the account with an address, even a disabled one. It fails with
+// KindNotFound if there is none.
 func liveAccount(t *engine.Tx, op, address string) (id int64, err error) {
 	found, err := t.DB.Row("SELECT id FROM account WHERE address = ?", func(st *sqlite.Stmt) {
 		id = st.ColumnInt64(0)

@@ -176,7 +176,9 @@ func (s *Store) UsesDatabases(ctx context.Context, account int64) (uses bool, er
 	return uses, engine.ReadError("find databases", err)
 }
 
-// pruneDatabases purges long-dropped databases and expired parts of effects.
+// pruneDatabases purges long-dropped databases and expired parts of effects. It also deletes abandoned
+// uploads. Unless clockTrusted is set, nothing expires by its date, but the databases of erased
+// accounts are still purged.
 func (s *Store) pruneDatabases(ctx context.Context, clockTrusted bool) error {
 	const op = "prune databases"
 	dropped := int64(2) // an erasure sets dropped to 1, whatever the time is

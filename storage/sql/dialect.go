@@ -92,7 +92,8 @@ type Translator func(session SQLSession, user SQLUser, login, database string) S
 // SetSQLTranslator makes [Store.OpenSQL] use t. Call it before any session is opened.
 func (s *Store) SetSQLTranslator(t Translator) { s.translator = t }
 
-// translated returns session, wrapped by the translator if its database needs that.
+// translated returns session, wrapped by the translator if its database needs that. If it fails, it
+// closes session.
 func translated(
 	ctx context.Context, s *Store, session SQLSession, user SQLUser, name string,
 ) (SQLSession, error) {

@@ -142,6 +142,8 @@ func (s *Store) feedCaughtUp(ctx context.Context) bool {
 	return s.barrier(ctx) == nil
 }
 
+// databaseChanges is one read of [Store.DatabaseChanges], without waiting. It returns errNoVersion if
+// after is ahead of this node's copy.
 func (s *Store) databaseChanges(
 	ctx context.Context, user SQLUser, name string, after uint64,
 ) (found []DatabaseChange, err error) {

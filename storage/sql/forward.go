@@ -110,7 +110,8 @@ func (h *host) defaultBarrier() func(context.Context) error {
 	}
 }
 
-// RunElsewhere implements [database.Host].
+// RunElsewhere implements [database.Host]. It forwards jobs to the leader, after setting their Term.
+// asked is false if nothing was sent, as when the jobs are too large or need a higher feature level.
 func (h *host) RunElsewhere(
 	ctx context.Context, jobs []database.Job,
 ) (answers []database.Answer, asked bool, err error) {
@@ -174,7 +175,8 @@ type holdKey struct {
 	Most time.Duration `cbor:"3,keyasint"`
 }
 
-// HoldElsewhere implements [database.Host].
+// HoldElsewhere implements [database.Host]. It asks the leader to hold the database. asked is false if
+// no request was sent, and release is nil unless the request succeeded.
 func (h *host) HoldElsewhere(ctx context.Context, most time.Duration) (release func(), asked bool) {
 	if !h.Forwards() {
 		return nil, false
@@ -254,6 +256,8 @@ func (s *Store) ServeSQL(ctx context.Context, path string, body []byte) ([]byte,
 	return nil, nil
 }
 
+// serveJobs runs the jobs that another node has forwarded, and returns their encoded answers. Once the
+// rows exceed maxSQLRows, the remaining answers become errors, although their jobs have run.
 func (s *Store) serveJobs(ctx context.Context, body []byte) ([]byte, error) {
 	var in forwardedJobs
 	if err := forwardDecoding.Unmarshal(body, &in); err != nil {

@@ -83,6 +83,7 @@ func (s sessions) Replaced() {
 	}
 }
 
+// closeAtEnd waits until ctx ends, and then closes all open databases.
 func (s *Store) closeAtEnd(ctx context.Context) {
 	<-ctx.Done()
 	s.mu.Lock()
@@ -134,7 +135,8 @@ func (h *host) reloadSettings() {
 // commit. Nodes of lower levels could then lose it in a power cut, so its parts stay for an hour.
 const discardLevel = 14
 
-// Propose implements [database.Host].
+// Propose implements [database.Host]. It replicates an effect that was computed on version base, in
+// parts if it exceeds effectPart.
 func (h *host) Propose(ctx context.Context, base uint64, effect, changes []byte, frees bool) error {
 	e, err := database.DecodeEffect(effect)
 	if err != nil {
@@ -158,7 +160,8 @@ func (h *host) Propose(ctx context.Context, base uint64, effect, changes []byte,
 	return h.commit(ctx, change, len(effect))
 }
 
-// commit proposes the command that applies an effect of the given size.
+// commit proposes the command that applies an effect of the given size. It returns
+// [database.ErrVersion] if the database no longer has the version change.Base.
 func (h *host) commit(ctx context.Context, change changeDatabase, bytes int) error {
 	if h.store.observer != nil {
 		h.store.observer.Effect(bytes)
@@ -175,8 +178,8 @@ func (h *host) commit(ctx context.Context, change changeDatabase, bytes int) err
 	return nil
 }
 
-// sendParts proposes an effect in parts, ahead of the command that applies it, so that small
-// commands need not wait behind a large one.
+// sendParts proposes an effect in parts, ahead of the command that applies it, so that small commands
+// need not wait behind a large one. It sets change.Key and change.Parts, even if it fails.
 func (h *host) sendParts(ctx context.Context, change *changeDatabase, effect []byte) error {
 	change.Key = make([]byte, 16)
 	rand.Read(change.Key)

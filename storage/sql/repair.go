@@ -51,6 +51,8 @@ func (s *Store) MendDatabases(ctx context.Context, from Copies) (settled bool) {
 	return settled
 }
 
+// repairDatabase does the work of [Store.MendDatabases] for one database, and reports whether the local
+// copy is current afterwards. It proposes a quarantine only if every voter has answered.
 func (s *Store) repairDatabase(ctx context.Context, from Copies, id int64) (whole bool, err error) {
 	whole, best, known, err := s.engine.Machine().Rejoin(id)
 	if whole || err != nil {

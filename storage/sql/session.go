@@ -194,6 +194,7 @@ func (s *Store) OpenSQL(
 	return translated(ctx, s, session, user, name)
 }
 
+// openSQL is [Store.OpenSQL] without the wrappers for metrics and for PostgreSQL's dialect.
 func (s *Store) openSQL(
 	ctx context.Context, user SQLUser, name string, consistency Consistency,
 ) (SQLSession, error) {
@@ -244,6 +245,8 @@ func (s *Store) openSQL(
 	return session, nil
 }
 
+// barrierFor returns the function by which a session waits until its reads have consistency c, or nil
+// if they need not wait.
 func (s *Store) barrierFor(c Consistency) (func(context.Context) error, error) {
 	switch c {
 	case ConsistencyLocal:

@@ -183,7 +183,8 @@ func (q viewQuery) number(name string) (int64, bool) {
 	return n, ok
 }
 
-// between narrows low and high by a column's integer constraints.
+// between narrows low and high by a column's integer constraints. Both bounds are inclusive, even for <
+// and >, so the range may be wider than the constraints.
 func (q viewQuery) between(name string, low, high int64) (int64, int64) {
 	at := q.column(name)
 	for _, c := range q.Constraints {
@@ -334,7 +335,8 @@ func singlePage(rows []record) pages {
 }
 
 // byID pages through a table of mail.db by ID. sql takes the last ID seen and the page size, and
-// returns the ID as its first column.
+// returns the ID as its first column. args follow as ?3 and so on. If row returns nil, that row is
+// skipped.
 func (v *viewer) byID(sql string, args []any, row func(st *sqlite.Stmt) viewRow) pages {
 	after := int64(0)
 	return func(ctx context.Context) (page []record, err error) {

@@ -198,6 +198,7 @@ type itemRow struct {
 	more []any
 }
 
+// with returns a row of the message's viewItemColumns, followed by more.
 func (it *viewedItem) with(more ...any) row { return itemRow{it, more} }
 
 func (r itemRow) value(column int) (SQLValue, error) {

@@ -122,7 +122,9 @@ func (q viewQuery) planKey() string {
 	return string(key)
 }
 
-// lookUp advances the index, and returns the rows for a query if it is complete.
+// lookUp advances the index, and returns the rows for a query if it is complete. It begins the index
+// anew when a further constraint starts to vary. If found is false, the caller must scan the view; that
+// includes a varying range for which scanning is cheaper than the index.
 func (r *repeatedScan) lookUp(
 	ctx context.Context, v *viewer, t *viewTable, q viewQuery,
 ) (rows []record, found bool, err error) {
@@ -194,7 +196,8 @@ func (r *repeatedScan) newIndex(ctx context.Context, v *viewer, t *viewTable) (x
 	return x, err
 }
 
-// advance adds rows to the index until it has cost as much as the scans without it.
+// advance adds rows to the index until it has cost as much as the scans without it. If the memory runs
+// out, it drops the index and sets r.tooLarge.
 func (r *repeatedScan) advance(ctx context.Context, v *viewer) error {
 	for x := r.index; x.next != nil && x.spent <= r.spent; {
 		page, err := x.next(ctx)

@@ -63,7 +63,8 @@ type joinedViewer struct {
 	cancel context.CancelFunc
 }
 
-// admit authorises a scan.
+// admit authorises a scan. The first successful call also gives the viewer its identity, and sets j.ctx
+// for the scans.
 func (j *joinedViewer) admit(ctx context.Context) error {
 	who, err := j.who()
 	switch {

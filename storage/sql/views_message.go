@@ -148,12 +148,14 @@ func addressTexts(lists ...[]message.Address) string {
 	return strings.Join(all, ", ")
 }
 
+// verdict returns the first Authentication-Results field, or NULL. It is not the spam verdict.
 func (it *viewedItem) verdict() (SQLValue, error) {
 	header, err := it.header()
 	value, _ := message.FindHeader(header, "Authentication-Results")
 	return orNull(value), err
 }
 
+// spam returns the spam probability, or NULL if there is none or the viewer may not see it.
 func (it *viewedItem) spam() (SQLValue, error) {
 	if !it.showsVerdict() {
 		return nil, nil

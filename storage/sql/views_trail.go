@@ -66,6 +66,8 @@ func (v *viewer) trails(
 	}
 }
 
+// trailPage returns the next delivery traces after a row ID. They involve address, unless the viewer
+// sees all, and have the trace ID name, unless that is empty.
 func (v *viewer) trailPage(
 	ctx context.Context, address, name string, after int64,
 ) ([]queue.TrailRow, error) {
@@ -91,8 +93,8 @@ func (v *viewer) trailPage(
 	return engine.List(ctx, v.store.engine, sql, queue.ScanTrail, args...)
 }
 
-// submitted reports whether the viewer submitted the message. The login is at the end of Via, which
-// a client cannot forge.
+// submitted reports whether the viewer submitted the message. The login is at the end of Via, which a
+// client cannot forge. It is always true for a viewer that sees all accounts.
 func (v *viewer) submitted(t *queue.TrailRow) bool {
 	return v.seesAll || v.address != "" && strings.HasSuffix(t.Via, " "+v.address)
 }

@@ -44,6 +44,9 @@ type result struct {
 	Error        *problem `json:"error,omitempty"`
 }
 
+// api answers POST /api/v1/sql. A single statement is streamed if the client accepts CSV or NDJSON.
+// Otherwise the statements run one by one, or as one transaction if the request asks for that or turns
+// foreign keys off.
 func (s *Server) api(w http.ResponseWriter, r *http.Request, user caller) error {
 	var in request
 	if err := read(r, &in); err != nil {
@@ -175,6 +178,7 @@ func (l *limitedSink) Row(row []storage.SQLValue) error {
 	return l.SQLRows.Row(row)
 }
 
+// resultOf returns the answer to a statement. It converts the values of rows for JSON in place.
 func resultOf(out storage.SQLOutcome, rows *storage.SQLRows) result {
 	r := result{RowsAffected: out.Changed, LastInsertID: out.LastInsertID, Warning: out.Warning}
 	if out.Kind.ReadOnly {
@@ -232,6 +236,7 @@ func jsonValue(v storage.SQLValue) any {
 	return v
 }
 
+// transaction runs statements as one transaction, and sends their results.
 func transaction(ctx context.Context, w http.ResponseWriter, session storage.SQLSession, statements []storage.SQLStatement, memory *answerMemory) error {
 	done, err := session.Transaction(ctx, statements)
 	if err != nil {

@@ -156,6 +156,7 @@ func (c *chart) Draws(column string) bool { return slices.Contains(c.drawn, colu
 // Y returns the names of those columns, separated by commas.
 func (c *chart) Y() string { return strings.Join(c.drawn, ", ") }
 
+// extent returns the lowest and the highest value of all series, or zeros if there is none.
 func (c *chart) extent() (low, high float64) {
 	var all []float64
 	for _, s := range c.Series {
@@ -185,6 +186,7 @@ func float(v storage.SQLValue) float64 {
 	return math.NaN()
 }
 
+// drawBars sets the bars of each series, on a common scale that includes 0.
 func (c *chart) drawBars() {
 	low, high := c.extent()
 	low, high = min(0, low), max(0, high)
@@ -199,6 +201,7 @@ func (c *chart) drawBars() {
 	}
 }
 
+// drawLines chooses a vertical scale with round bounds, and sets the ticks, the lines and the labels.
 func (c *chart) drawLines(x *axis) {
 	low, high := c.extent()
 	if low > 0 && low < high/2 {

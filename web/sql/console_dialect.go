@@ -26,7 +26,8 @@ func (q query) inOtherDialect() query {
 	return q
 }
 
-// accepts reports whether the first statement of q can be prepared.
+// accepts reports whether the first statement of q can be prepared. It tries in a session of its own,
+// and also returns false if that cannot be opened.
 func (c *Console) accepts(ctx context.Context, v *web.Visit, q query) bool {
 	e, err := c.newExecution(ctx, v, q)
 	if err != nil {

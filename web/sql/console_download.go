@@ -59,7 +59,8 @@ func (e *execution) download(ctx context.Context, w http.ResponseWriter, languag
 	return consoleProblem(err)
 }
 
-// consoleProblem converts an SQL error into a storage error, for the error page.
+// consoleProblem converts an SQL error of the user's statement into a storage error of KindInvalid, for
+// the error page. It returns nil and other errors unchanged.
 func consoleProblem(err error) error {
 	sqlErr := &storage.SQLError{}
 	if err == nil || !errors.As(err, &sqlErr) {

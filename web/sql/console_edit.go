@@ -201,7 +201,9 @@ func editable(v storage.SQLValue) bool {
 	return !blob && len(s) <= moreText && utf8.ValidString(s) && !strings.Contains(s, "\x00")
 }
 
-// match identifies a row by its primary key, or by all its values if it has none.
+// match identifies a row by its primary key, or by all its values if it has none. The key is
+// accompanied by the edited column, if any, so that the row no longer matches once somebody else has
+// changed that cell. Values that are not [editable] are left out.
 func (g *grid) match(row []storage.SQLValue, edited *column) url.Values {
 	all := url.Values{}
 	key := url.Values{}

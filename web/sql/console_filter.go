@@ -80,6 +80,7 @@ func (e *execution) statement(limit, offset int) storage.SQLStatement {
 	return st
 }
 
+// resultColumn returns the name that [execution.selectFiltered] gives to column i.
 func resultColumn(i int) string { return fmt.Sprint("_c", i+1) }
 
 // selectFiltered selects a list of expressions from the rows that pass the filters. It renames the
@@ -127,6 +128,8 @@ func withEquality(sql, declared string) string {
 	return sql
 }
 
+// equals returns the condition that a column has a value, or is NULL for nil. It adds its parameter to
+// values.
 func equals(column string, value storage.SQLValue, values parameters) string {
 	if value == nil {
 		return column + " IS NULL"
@@ -136,7 +139,8 @@ func equals(column string, value storage.SQLValue, values parameters) string {
 
 var escapeLike = strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace
 
-// condition returns a test as SQL.
+// condition returns a test as SQL. It adds its parameters to values. In a column of times, an operand
+// such as 2026-05 stands for that whole period.
 func (e *execution) condition(f filter, values parameters) string {
 	column, declared := e.operand(f.Column)
 	operator, operand := f.split()

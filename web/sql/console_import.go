@@ -71,7 +71,8 @@ func (c *Console) noteImport(v *web.Visit, database string, err error) {
 	c.audit(v, "database.import", database, outcome)
 }
 
-// admit rejects an import early, before its file is read. The session enforces the actual rights.
+// admit rejects an import early, before its file is read. The session enforces the actual rights. An
+// admitted import holds a transfer slot until done is called.
 func (c *Console) admit(v *web.Visit, p *filesPage) (done func(), err error) {
 	switch {
 	case !p.Writes():
@@ -124,7 +125,8 @@ func (c *Console) receiveAndImport(w http.ResponseWriter, r *http.Request, sessi
 // maxField limits a text field of the upload form, in bytes.
 const maxField = 1000
 
-// receive reads the form, writes the upload to f.Path, and returns its original name.
+// receive reads the form, writes the upload to f.Path, and returns its original name. It stores the
+// format and the fields table and parts in f, and the other fields in form.
 func (c *Console) receive(r *http.Request, f *File, form url.Values) (name string, err error) {
 	parts, err := r.MultipartReader()
 	if err != nil {

@@ -46,7 +46,8 @@ type binding struct {
 const declaredQuery = `SELECT lower(c.name) FROM json_each($1) AS t, pragma_table_info(t.value) AS c
 	GROUP BY 1 HAVING min(c.type NOT IN ('', 'BLOB', 'ANY'))`
 
-// prepareBinding examines the statement that is to be bound next.
+// prepareBinding sets e.binding for the statement that [execution.bound] gets next. It asks the
+// database only if bound would rewrite a comparison.
 func (e *execution) prepareBinding(ctx context.Context, sql string) {
 	e.binding = binding{}
 	if typed, _ := e.bound(sql); typed == sql {

@@ -55,6 +55,7 @@ func (c *change) Digest() string {
 	return strconv.FormatUint(sum, 36)
 }
 
+// confirmedBy reports whether the form comes from a preview that had the same effects as c.
 func (c *change) confirmedBy(form url.Values) bool { return form.Get(keyEffects) == c.Digest() }
 
 // spreads reports whether the change of one row in a table has updated or deleted other rows. A
@@ -68,7 +69,8 @@ func (c *change) spreads(table string) bool {
 	return false
 }
 
-// transact runs work in a transaction, and commits if accept agrees with its effects.
+// transact runs work in a transaction, and commits if accept agrees with its effects. Otherwise it
+// rolls back and still returns the effects, which is how a preview is made.
 func (e *execution) transact(
 	ctx context.Context, work func(context.Context, *change) error, accept func(*change) bool,
 ) (*change, error) {

@@ -53,6 +53,7 @@ type mark struct {
 	Index                int    // in the textarea's value, as JavaScript counts
 }
 
+// markAt returns the mark for the token at a byte position of script.
 func markAt(script string, position int) *mark {
 	before := strings.ReplaceAll(script[:position], "\r\n", "\n")
 	m := &mark{Line: strings.Count(before, "\n") + 1, Index: len(utf16.Encode([]rune(before)))}

@@ -87,6 +87,7 @@ func encodeValue(v storage.SQLValue) string {
 	return fmt.Sprint(v)
 }
 
+// decodeValue reverses [encodeValue].
 func decodeValue(text string) storage.SQLValue {
 	if text == nullValue {
 		return nil

@@ -42,6 +42,8 @@ func (s restorer) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 	return s.console.shell.Render(w, r, v, web.View{Title: "continuous.title", Page: s.page, Data: p, Status: status, Refusal: p.refusal})
 }
 
+// begin asks for a copy of the database as of the form's time, or shows the form again with the
+// refusal.
 func (s restorer) begin(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	name := r.PathValue("database")
 	p := restorePage{At: r.PostFormValue("at")}

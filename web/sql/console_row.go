@@ -123,6 +123,8 @@ func (c *rowChange) preview(done *change) *change {
 	return done
 }
 
+// sql returns the INSERT, DELETE or UPDATE that the form asks for, and adds its parameters to c.values.
+// The statement is valid only if c.err is nil afterwards.
 func (c *rowChange) sql() string {
 	name := namespace.Spell(syntax.QuoteName(c.table.Name))
 	do := c.form.Get("do")
@@ -141,6 +143,7 @@ func (c *rowChange) sql() string {
 	return "UPDATE " + name + " SET " + syntax.QuoteName(target.Name) + " = " + value + c.where()
 }
 
+// column returns the named column. If the table lacks it, it sets c.err.
 func (c *rowChange) column(name string) column {
 	if found := c.table.column(name); found != nil {
 		return *found
@@ -150,7 +153,7 @@ func (c *rowChange) column(name string) column {
 }
 
 // value returns the SQL for the text in a field. If that is still as in the field shown, it is the
-// column itself.
+// column itself. Invalid JSON or an invalid number sets c.err.
 func (c *rowChange) value(target column, field, shown string) string {
 	kind := c.form.Get(kindPrefix + field)
 	text := decodeInput(kind, c.form.Get(field))
@@ -211,6 +214,7 @@ func (c *rowChange) newRow() string {
 	return columns + " VALUES (" + row + ")"
 }
 
+// where returns the WHERE clause for the row that the form names. A failure sets c.err.
 func (c *rowChange) where() string {
 	where, err := c.table.where(c.form.Get("match"), c.values)
 	c.err = cmp.Or(err, c.err)

@@ -140,6 +140,8 @@ func RunSaved(ctx context.Context, session storage.SQLSession, q storage.TeamQue
 	return err
 }
 
+// savedQuery returns the console's query for a saved one, with its stored parameters, filters and
+// chart.
 func savedQuery(database string, q storage.TeamQuery) query {
 	view, _ := url.ParseQuery(q.View) // save has encoded it
 	view.Set(keySQL, q.SQL)

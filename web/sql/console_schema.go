@@ -111,6 +111,8 @@ func (t *table) caption() *column {
 // RowText formats the number of rows, or returns "" if it is unknown.
 func (t *table) RowText() string { return countText(t.Rows) }
 
+// countText formats a number of rows. A negative one is unknown and gives "". One above [CountedRows],
+// where counting stops, gives that limit with a "+".
 func countText(n int64) string {
 	if n < 0 {
 		return ""

@@ -32,6 +32,8 @@ func (c *Console) find(ctx context.Context, v *web.Visit, text string, limit int
 	return hits, err
 }
 
+// findIn returns the tables and saved queries of one database that match words. Words that match only
+// the name of the database do not list everything in it.
 func (c *Console) findIn(ctx context.Context, v *web.Visit, database string, words match.Words) (hits []web.SearchHit, _ error) {
 	session, err := c.open(ctx, v, database, storage.ConsistencyLocal)
 	if err != nil {

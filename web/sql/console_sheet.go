@@ -83,7 +83,7 @@ func WhySkipped(row sheet.SkippedRow) web.Phrase {
 var errReview = errors.New("the layout is not confirmed")
 
 // layout decides how a CSV file is read. If the form asks for a review, guesses must be confirmed
-// first.
+// first. It then sets p.Review, or p.Sheets if a sheet must be chosen, and returns errReview.
 func (p *filesPage) layout(
 	ctx context.Context, s storage.SQLSession, f File,
 ) (*sheet.Layout, error) {
@@ -193,6 +193,8 @@ func chosen(l *sheet.Layout, form url.Values) map[string]sheet.Reading {
 	return all
 }
 
+// inspect detects the layout of an uploaded CSV file or workbook. When ctx ends, it closes the file to
+// interrupt the reading.
 func inspect(ctx context.Context, path string, o sheet.Options) (*sheet.Layout, error) {
 	file, err := crypt.Open(path)
 	if err != nil {

@@ -121,6 +121,8 @@ func (p page) PageRows() int { return PageRows }
 // Seconds returns a page's time limit.
 func (p page) Seconds() int { return int(ConsoleTime / time.Second) }
 
+// show answers GET /sql/{database} with the page of the query in the URL, or with a download if the URL
+// names a format.
 func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
@@ -193,7 +195,7 @@ func (c *Console) newExecution(ctx context.Context, v *web.Visit, q query) (*exe
 	return &execution{query: q, session: session, memory: &answerMemory{}}, nil
 }
 
-// prepare loads everything on the page except the result.
+// prepare loads everything on the page except the result. It also sets e.schema.
 func (c *Console) prepare(ctx context.Context, v *web.Visit, e *execution) (*page, error) {
 	p := &page{query: e.query, Fresh: c.fresh(), Ready: c.queries[e.Database]}
 	var err error
@@ -262,7 +264,9 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 	return c.shell.Render(w, r, v, web.View{Title: p.Database, Page: c.page, Data: p, Status: status, App: true, Styles: []string{"sql.css"}, Modules: []string{"sql.js", "sql-rows.js", "sql-grid.js"}})
 }
 
-// describe determines the statement's kind and parameters.
+// describe examines the query without running it. It stores the first statement and its description in
+// e, and in p the parameters and whether any statement writes. It refuses unnamed parameters, and
+// several statements of which none writes.
 func (e *execution) describe(ctx context.Context, p *page) error {
 	if strings.TrimSpace(e.SQL) == "" {
 		return nil
@@ -310,7 +314,8 @@ func writes(d storage.SQLDescription) bool {
 	return !d.Kind.ReadOnly && !d.Kind.Explain || d.Kind.Transaction != "" || d.Kind.Savepoint != ""
 }
 
-// fields adds a form field for each of the statement's parameters.
+// fields adds a form field for each of the statement's parameters. It leaves exactly those in e.Params,
+// sets p.Unfilled if one was not given, and drops the options for columns that the result lacks.
 func (e *execution) fields(p *page, names []string) error {
 	for _, name := range names {
 		name = strings.TrimLeft(name, ":@$")

@@ -53,6 +53,8 @@ func (f tableForm) Targets() []*table {
 		func(t *table) bool { return t.key() == nil })
 }
 
+// read fills f from a form. It has at least firstFields fields, and an empty one more if the user asked
+// for that.
 func (f *tableForm) read(form url.Values) {
 	f.Name = strings.TrimSpace(form.Get("name"))
 	f.Added = form.Has("add")

@@ -57,6 +57,7 @@ type answerMemory struct {
 	objects bool // each row is written with the names of its columns
 }
 
+// keep reserves the memory for a row of the answer, or fails. It does not store the row.
 func (m *answerMemory) keep(columns []storage.SQLColumn, row []storage.SQLValue) error {
 	if m.objects {
 		return m.Take(answerSize(row) + objectSize(columns))

@@ -123,6 +123,7 @@ func (p *plainParser) value() (storage.SQLValue, bool) {
 	return p.integer()
 }
 
+// word consumes w if the input continues with it, and reports whether it did.
 func (p *plainParser) word(w string) bool {
 	if len(p.in)-p.at < len(w) || string(p.in[p.at:p.at+len(w)]) != w {
 		return false

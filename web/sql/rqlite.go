@@ -148,6 +148,8 @@ func (r rqliteResult) associative() rqliteObjects {
 	return out
 }
 
+// rqliteExecute answers /db/execute. Each statement is a transaction of its own, unless the request
+// asks for a single one or turns foreign keys off.
 func (s *Server) rqliteExecute(w http.ResponseWriter, r *http.Request, user caller) error {
 	began := time.Now()
 	statements, err := rqliteStatements(r)
@@ -206,6 +208,8 @@ func (s *Server) rqliteQuery(w http.ResponseWriter, r *http.Request, user caller
 	return s.rqlite(w, r, user, options, statements, rqliteLevels[options.Get("level")])
 }
 
+// rqlite runs statements in order, and answers in rqlite's format, where their errors are among the
+// results. They form one transaction if options ask for that or they turn foreign keys off.
 func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user caller, options url.Values, statements []storage.SQLStatement, consistency storage.Consistency) error {
 	began := time.Now()
 	session, err := s.open(r, user, options.Get("db"), consistency)

@@ -244,6 +244,7 @@ type problem struct {
 	Offset  int    `json:"offset,omitempty"` // position of the error in the statement, in bytes from 1
 }
 
+// problemOf returns the JSON form of an error, and the HTTP status for its SQLSTATE.
 func problemOf(err error) (problem, int) {
 	var e *storage.SQLError
 	if !errors.As(storage.SQLErrorOf(err), &e) {
