@@ -133,7 +133,7 @@ type Config struct {
 	commitTimeout time.Duration // tests override the constant
 }
 
-// withDefaults validates c and fills in its zero values.
+// withDefaults validates c, fills in its zero values, and creates c.Dir if necessary.
 func (c Config) withDefaults() (Config, error) {
 	if c.Dir == "" || c.NodeID == "" {
 		return c, errors.New("settings Dir and NodeID are required")

@@ -40,6 +40,7 @@ func (b *addressBook) resolve(id, address string) string {
 	return address
 }
 
+// note sets the override for a node. A zero f ends it.
 func (b *addressBook) note(id string, f addressOverride) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -78,6 +78,7 @@ func (f entryFormat) decode(e *hraft.Log) error {
 	return nil
 }
 
+// open decrypts the data of an entry; it reverses seal.
 func (f entryFormat) open(e *hraft.Log) ([]byte, error) {
 	if f.cipher == nil || len(e.Data) < f.cipher.NonceSize() {
 		return nil, errors.New("no key fits it")

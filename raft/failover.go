@@ -28,7 +28,8 @@ const (
 	successionStep = 100 * time.Millisecond
 )
 
-// lost is called when a connection from a node has closed.
+// lost is called when a connection from a node has closed. If that node is the leader, it asks run to
+// probe it.
 func (f *failover) lost(peer string) {
 	if leader, _ := f.node.leader.current(); leader != peer {
 		return

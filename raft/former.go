@@ -64,6 +64,8 @@ func (f *formerMembers) spare(id string) (end func()) {
 	}
 }
 
+// spares reports whether a node has a membership request in progress, for which its connections must
+// stay open.
 func (f *formerMembers) spares(id string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -32,8 +32,8 @@ func (n *Node) remoteLeader() (leader string, tenure context.Context) {
 	return leader, tenure
 }
 
-// callLeader calls an RPC on the leader, until ctx ends or the leader changes. A *dialError means
-// that nothing was sent.
+// callLeader calls an RPC on the leader, until ctx ends or the leader changes. A *dialError means that
+// nothing was sent. If the response announces a commit, it passes that to the library.
 func (n *Node) callLeader(ctx context.Context, leader string, tenure context.Context, path string, body []byte, limit int64) ([]byte, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

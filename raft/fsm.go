@@ -206,6 +206,7 @@ func (a *applier) applyOnce(entries []Entry) ([][]byte, error) {
 	return a.machine.Apply(entries)
 }
 
+// advance raises the applied index, never lowering it, and wakes those who wait for it.
 func (a *applier) advance(index uint64) {
 	a.applied.Store(max(index, a.applied.Load()))
 	a.progress.wake()

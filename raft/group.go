@@ -68,6 +68,8 @@ func (g *groups) gather(before <-chan struct{}) (group []proposal) {
 	return group
 }
 
+// commit gathers a group, hands its proposals to the library together, and answers each. It then
+// closes answered, which lets the next group start.
 func (g *groups) commit(before <-chan struct{}, answered chan<- struct{}) {
 	defer close(answered)
 

@@ -55,6 +55,7 @@ func (n *Node) Serving() error {
 // Drain announces that the node is about to stop. [Node.Serving] fails from then on.
 func (n *Node) Drain() { n.health.draining.Store(true) }
 
+// problem returns why clients should avoid this node although it is ready, or nil.
 func (h *health) problem() error {
 	switch limit := h.stallTime(); {
 	case h.draining.Load():
@@ -70,6 +71,7 @@ func (h *health) problem() error {
 	return errors.New("the leader does not answer this node, or cannot commit")
 }
 
+// stallTime returns how long commits may stall before the node stops serving.
 func (h *health) stallTime() time.Duration {
 	return max(minStallTime, h.node.cfg.HeartbeatTimeout*3/2)
 }
@@ -82,6 +84,7 @@ func (h *health) stalledFor() time.Duration {
 	return h.confirmed.age()
 }
 
+// confirm records that commits work now.
 func (h *health) confirm() { h.confirmed.set(time.Now()) }
 
 // run checks periodically, and whenever the leader changes.
@@ -125,7 +128,8 @@ func (h *health) checkCommits(term uint64, advanced bool) {
 	}
 }
 
-// askLeader is a follower's check. It uses the connection on which proposals are forwarded.
+// askLeader is a follower's check. It uses the connection on which proposals are forwarded. It
+// advances h.confirmed to the time at which the leader last knew commits to work.
 func (h *health) askLeader(tenure context.Context, leader string) {
 	ctx, cancel := context.WithTimeout(tenure, h.stallTime()/2)
 	defer cancel()

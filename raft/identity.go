@@ -73,6 +73,8 @@ func (c Config) clientTLS(id, protocol string) (*tls.Config, error) {
 	return config, nil
 }
 
+// verifyServer checks that the server has a certificate of this cluster for the node id, or for any
+// node if id is empty, and has agreed to the protocol.
 func verifyServer(base *tls.Config, state tls.ConnectionState, id, protocol string) error {
 	if len(state.PeerCertificates) == 0 {
 		return errNoCertificate

@@ -106,7 +106,8 @@ func (s *markerStore) send() (size int64, from *io.PipeReader, err error) {
 	return int64(streamHeader) + state.Size(), r, nil
 }
 
-// checkCompatible returns an error if the node's release could not open this node's snapshot.
+// checkCompatible returns an error if the node's release could not open this node's snapshot. It asks
+// the node, and also fails if that does not answer or this node is not the leader.
 func (st *stateTransfer) checkCompatible(id hraft.ServerID) error {
 	if !st.node.isLeader() {
 		return &Error{Op: "send state", Kind: ErrNotLeader}
@@ -192,6 +193,8 @@ func (in *incomingSnapshot) Write(p []byte) (int, error) {
 	return in.to.Write(p)
 }
 
+// mark restarts the timer for a stall. While busy is set, the transfer waits for the state machine and
+// not for the sender, so it cannot count as stalled.
 func (in *incomingSnapshot) mark(busy bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -33,6 +33,8 @@ func linkInfo(conn net.Conn) (l link, known bool) {
 	return l, known
 }
 
+// onSocket calls do with the file descriptor of conn, and reports whether there is one and do has
+// succeeded.
 func onSocket(conn net.Conn, do func(fd int) error) bool {
 	socket, ok := conn.(syscall.Conn)
 	if !ok {

@@ -231,6 +231,8 @@ func (s *logStore) GetLog(index uint64, entry *hraft.Log) error {
 	}
 }
 
+// read reads an entry from the cache or the disk. Unlike GetLog, it neither retries nor raises a
+// fault.
 func (s *logStore) read(index uint64, entry *hraft.Log) error {
 	if s.recent.get(index, entry) {
 		return nil
@@ -264,6 +266,8 @@ func (s *logStore) StoreLogs(entries []*hraft.Log) error {
 	return err
 }
 
+// store is one attempt of StoreLogs. A failure raises a fault. After a failed write it reopens the log
+// to remove the entries; if that fails too, the error says that they may have been kept.
 func (s *logStore) store(entries []*hraft.Log) error {
 	s.appendMu.Lock()
 	defer s.appendMu.Unlock()

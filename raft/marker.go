@@ -131,6 +131,7 @@ func (s *markerStore) List() ([]*hraft.SnapshotMeta, error) {
 	return []*hraft.SnapshotMeta{meta}, nil
 }
 
+// meta describes the current marker to the library. The caller holds mu.
 func (s *markerStore) meta() *hraft.SnapshotMeta {
 	return &hraft.SnapshotMeta{
 		Version: 1, ID: snapshotID(s.current.Index), Index: s.current.Index, Term: s.current.Term,

@@ -97,7 +97,7 @@ func (n *Node) Members(ctx context.Context) ([]Member, error) {
 	return n.members.view(ctx), nil
 }
 
-// view returns the members as this node sees them.
+// view polls the other members, and returns all as this node then sees them.
 func (ms *membership) view(ctx context.Context) []Member {
 	ms.poll(ctx)
 	_, leader := ms.node.raft.LeaderWithID()
@@ -233,6 +233,7 @@ func (n *Node) AddLearner(ctx context.Context, id, address string) error {
 	})
 }
 
+// addLearner is the leader's part of [Node.AddLearner]. It refuses a former member.
 func (ms *membership) addLearner(ctx context.Context, id, address string) error {
 	const op = "add learner"
 	if id == "" || address == "" {
@@ -272,6 +273,8 @@ func (n *Node) Remove(ctx context.Context, id string) error {
 	})
 }
 
+// remove is the leader's part of [Node.Remove]. A leader that is to be removed asks its successor to
+// do that.
 func (ms *membership) remove(ctx context.Context, id string) error {
 	const op = "remove"
 	if !ms.node.isLeader() {

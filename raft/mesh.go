@@ -74,6 +74,7 @@ func (m *mesh) test(id string) error {
 	return err
 }
 
+// finish records the result of the test that begin has marked, and warns if the link has just broken.
 func (m *mesh) finish(id string, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

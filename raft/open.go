@@ -86,6 +86,8 @@ func writeFirst(cfg Config, log *logStore) error {
 	return log.StoreLog(&hraft.Log{Index: 1, Term: 1, Type: hraft.LogConfiguration, Data: hraft.EncodeConfiguration(aloneConfiguration(cfg))})
 }
 
+// aloneConfiguration returns a configuration with this node as its only member, a voter. Without an
+// address, the node's ID stands in for one.
 func aloneConfiguration(cfg Config) hraft.Configuration {
 	address := cfg.Address
 	if address == "" {
@@ -281,6 +283,8 @@ func (n *Node) startMember() error {
 	return nil
 }
 
+// started takes over the running library, and starts the goroutines that every node has. From now on
+// the log retries if it cannot read an entry or store the vote, instead of returning the error.
 func (n *Node) started(r *hraft.Raft) {
 	n.raft = r
 	n.log.running.Store(true)
@@ -324,6 +328,8 @@ func (n *Node) onlyVoter() bool {
 	return votes
 }
 
+// addressOf returns the address of a member, or of the node that is about to send a snapshot, which a
+// joining node does not yet know as a member.
 func (n *Node) addressOf(id string) (string, bool) {
 	if s, known := n.member(id); known {
 		return string(s.Address), true

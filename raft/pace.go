@@ -148,6 +148,7 @@ func (p *pacer) extend(now time.Time) {
 	}
 }
 
+// setIdleTimeout takes the time left until the deadline t as the idle timeout. A zero t means none.
 func (p *pacer) setIdleTimeout(t time.Time) {
 	left := time.Duration(0)
 	if !t.IsZero() {

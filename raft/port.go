@@ -195,7 +195,8 @@ func (p *port) handshake(conn net.Conn) (*trackedConn, error) {
 }
 
 // admit reports whether a connection may proceed after the handshake. A removed node is treated as
-// anonymous, so that it can be told of its removal.
+// anonymous, so that it can be told of its removal. An anonymous connection may carry only RPCs, and
+// takes one of maxAnonymous places until it is closed.
 func (p *port) admit(c *trackedConn) bool {
 	if c.peer != "" && !p.refuse(c.peer) {
 		return true
@@ -265,6 +266,8 @@ func (p *port) connect(ctx context.Context, id, address, protocol string, lane l
 	return tracked, nil
 }
 
+// track registers a connection so that drop can close it, and paces its writes unless it is for
+// heartbeats and votes.
 func (p *port) track(conn net.Conn, lane lane) *trackedConn {
 	tracked := &trackedConn{Conn: conn, port: p, lane: lane}
 	if lane != laneQuick {

@@ -93,7 +93,7 @@ type frameScanner struct {
 	err    error
 }
 
-// take skips n bytes, and reports whether there were that many.
+// take adds the next n bytes to the checksum, and reports whether it could read that many.
 func (s *frameScanner) take(n int64) bool {
 	if n > s.size-s.offset {
 		return false

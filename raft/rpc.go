@@ -110,6 +110,8 @@ func addressURL(address, path string) string {
 	return "https://" + hex.EncodeToString([]byte(address)) + hostAddress + path
 }
 
+// dial connects to the node or the address that nodeURL or addressURL has encoded as a host. Every
+// error is a *dialError.
 func (r *rpc) dial(ctx context.Context, _, hostPort string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(hostPort)
 	if err != nil {
@@ -178,6 +180,8 @@ func (r *rpc) exchange(
 	return answer, response.Header, nil
 }
 
+// readBody reads an HTTP body, or returns ErrTooLarge if it exceeds limit. length is the
+// Content-Length, or negative if that is unknown.
 func readBody(body io.Reader, length, limit int64) ([]byte, error) {
 	if length > limit {
 		return nil, fmt.Errorf("%w: %d bytes, at most %d", ErrTooLarge, length, limit)
@@ -213,6 +217,8 @@ type wireError struct {
 	Hint    string
 }
 
+// encodeError answers an RPC with status 409 and err as a wireError. An error of none of the kinds
+// counts as ErrUnknown.
 func encodeError(w http.ResponseWriter, err error) {
 	wire := wireError{Message: err.Error()}
 	for _, k := range kinds {
@@ -236,6 +242,7 @@ func encodeError(w http.ResponseWriter, err error) {
 	_, _ = w.Write(raw)
 }
 
+// decodeError reverses encodeError. Any other response gives an error without a kind.
 func decodeError(status int, raw []byte) error {
 	var wire wireError
 	if status == http.StatusConflict && json.Unmarshal(raw, &wire) == nil {

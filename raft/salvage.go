@@ -144,6 +144,7 @@ func (s *salvager) read(f foundSegment) error {
 	return nil
 }
 
+// saw records that the log had an entry at index, readable or not, if it is the newest so far.
 func (s *salvager) saw(index uint64, at time.Time) {
 	if index > s.Last {
 		s.Last = index

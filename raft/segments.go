@@ -60,6 +60,7 @@ func (s *segments) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, err
 	return s.tail(writer, err)
 }
 
+// tail records a writer as that of the newest segment, and returns it. It passes an error through.
 func (s *segments) tail(writer types.SegmentWriter, err error) (types.SegmentWriter, error) {
 	if err != nil {
 		return nil, err
@@ -176,6 +177,8 @@ func (l *segmentList) Load(dir string) (types.PersistentState, error) {
 	return state, l.CommitState(state)
 }
 
+// recoverTail verifies the newest segment and erases a torn write at its end. If the file turns out to
+// be sealed, it marks it so in state, adds the next segment, and commits the list.
 func (l *segmentList) recoverTail(state *types.PersistentState) error {
 	tail := &state.Segments[len(state.Segments)-1]
 	file, err := os.OpenFile(l.files.path(*tail), os.O_RDWR, 0)

@@ -37,6 +37,8 @@ func (d *diskSpace) roomFor(proposal []byte) error {
 	return d.roomAbove(d.node.cfg.MinFreeBytes/freeingShare, &d.exhausted)
 }
 
+// roomAbove returns ErrDiskFull if this node has fewer than least bytes free, or if it leads and
+// others, which is d.full or d.exhausted, says that full disks leave no majority.
 func (d *diskSpace) roomAbove(least uint64, others *atomic.Int32) error {
 	if err := d.node.log.reserve.checkFor(time.Now(), least); err != nil {
 		return err

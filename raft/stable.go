@@ -47,6 +47,7 @@ func (s *logStore) abandon() {
 	s.broken = ErrClosed
 }
 
+// set is one attempt of Set.
 func (s *logStore) set(key, value []byte) error {
 	s.appendMu.Lock()
 	defer s.appendMu.Unlock()

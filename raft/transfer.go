@@ -16,6 +16,7 @@ func (n *Node) Transfer(ctx context.Context, id string) error {
 	})
 }
 
+// transfer is the leader's part of [Node.Transfer].
 func (ms *membership) transfer(ctx context.Context, id string) error {
 	const op = "transfer"
 	if !ms.node.isLeader() {

@@ -99,6 +99,8 @@ func (o outbound) Accept() (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
+// relay passes incoming RPCs to the library through t.consumer, where electNow and learn add their
+// own.
 func (t *transport) relay(from <-chan hraft.RPC) {
 	for {
 		select {
@@ -169,6 +171,8 @@ func (t *transport) retryStale(ask func() error) (err error) {
 	return err
 }
 
+// closedConn reports whether err comes from an established connection that broke, and not from a
+// failed dial.
 func closedConn(err error) bool {
 	var op *net.OpError
 	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.As(err, &op) && op.Op != "dial"
@@ -240,7 +244,8 @@ func limitEntries(entries []*hraft.Log) []*hraft.Log {
 	return entries
 }
 
-// heartbeat records the outcome of a heartbeat to id.
+// heartbeat records the outcome of a heartbeat to id. After maxSilence without a success, it closes
+// the Raft streams to that node, which aborts the RPCs that wait on them.
 func (t *transport) heartbeat(id hraft.ServerID, err error) {
 	t.mu.Lock()
 	last, known := t.lastHeartbeat[id]

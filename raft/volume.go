@@ -123,6 +123,8 @@ func (v *volume) makeSpare(size int64) {
 	}
 }
 
+// fill writes a zero-filled file at the path unfinished, and renames it to the spare once it is
+// durable.
 func (v *volume) fill(unfinished string, size int64) error {
 	file, err := makeZeros(unfinished, size)
 	if err != nil {

@@ -13,6 +13,8 @@ type bayes struct {
 	n                   float64
 }
 
+// bayes returns an empty accumulator for one message's tokens, weighted by how much ham and spam the
+// model has learned.
 func (m *Model) bayes() bayes {
 	// That a token was seen only under the commoner label may just be for lack of the other. Taking
 	// ham for spam is the worse mistake, hence the square.

@@ -40,6 +40,7 @@ func (h *Head) doubt() float64 {
 	return min(maxDoubt, float64(wrong)/float64(certain))
 }
 
+// bin returns the histogram bin of a score. Scores beyond the range go into the outermost bins.
 func bin(total float64) int {
 	return int(max(0, min(scoreBins-1, math.Floor(total/binWidth)+scoreBins/2)))
 }

@@ -185,6 +185,7 @@ func (m *Model) judge(features Features) float64 {
 	return max(m.points(m.score(features).total), -MaxPersonal*float64(m.Spam)/MatureLessons)
 }
 
+// clip limits x to the range from -most to most.
 func clip(x, most float64) float64 { return max(-most, min(most, x)) }
 
 // keyOf returns the key for hashing features. It exists once any model is trained, and never
@@ -206,7 +207,8 @@ func (c *Classifier) keyOf(ctx context.Context) (*Key, error) {
 	return key, nil
 }
 
-// model returns the current model of an account.
+// model returns the current model of an account. A stored model that cannot be parsed counts as
+// untrained.
 func (c *Classifier) model(ctx context.Context, account int64) (*Model, error) {
 	generation := c.ledger.Generation()
 	l := c.cacheEntry(account)

@@ -42,6 +42,8 @@ const (
 	bandSize = 8
 )
 
+// sketchOf returns the sketch of a message's text. It borrows an extractor only to decode the text,
+// and discards the features.
 func sketchOf(raw []byte, root *message.Part) (s sketch) {
 	x := extractors.Get().(*extractor)
 	defer extractors.Put(x)

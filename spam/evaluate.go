@@ -468,6 +468,7 @@ func (c *calibration) add(probability float64, unwanted bool) {
 	}
 }
 
+// steps turns the sums of each step into means, in place, and returns the steps. Call it only once.
 func (c *calibration) steps() []CalibrationStep {
 	for i := range c.found {
 		if n := float64(c.found[i].Messages); n > 0 {

@@ -217,6 +217,7 @@ func Extract(dst Features, key Key, header []byte, raw io.ReaderAt, m *message.M
 	return extract(dst, key, &Message{Header: header, Raw: raw, Structure: m})
 }
 
+// extract is [Extract] for a Message, whose decoded text it shares with the other checks.
 func extract(dst Features, key Key, m *Message) (Features, error) {
 	x := extractors.Get().(*extractor)
 	defer extractors.Put(x)
@@ -440,6 +441,8 @@ var endsHost = func() (set [256]bool) {
 // status fields of mail programs.
 func withoutOurs(header []byte) []byte { return message.WithoutFields(header, addedAfterArrival) }
 
+// addedAfterArrival reports whether f is a spam verdict or a mail program's status field. Their names
+// all begin with S or X, which is tested first for speed.
 func addedAfterArrival(f message.Field) bool {
 	if len(f.Name) == 0 || f.Name[0]|0x20 != 'x' && f.Name[0]|0x20 != 's' {
 		return false

@@ -60,7 +60,8 @@ func (found *findings) verdicts(ctx context.Context, m *Message, policies []Poli
 	return all
 }
 
-// personal returns the reasons that concern one recipient.
+// personal returns the reasons that concern one recipient. It sets found.unanswered if a mandatory
+// check fails.
 func (found *findings) personal(ctx context.Context, m *Message, to Recipient, p Policy) (all []Reason) {
 	f := found.filter
 	note := func(reasons []Reason, err error) {

@@ -80,6 +80,7 @@ var slowdown = func() (t [4096]float32) {
 	return t
 }()
 
+// rateFactor returns the factor of the learning rate for a feature that was seen in count messages.
 func rateFactor(count float64) float64 {
 	if n := int(count); n < len(slowdown) {
 		return float64(slowdown[n])

@@ -183,6 +183,7 @@ type trainee struct {
 	model         *Model
 }
 
+// trainee returns the batch's private copy of an account's model, which it loads on first use.
 func (b *batch) trainee(ctx context.Context, account int64) (*Model, error) {
 	if p := b.trainees[account]; p != nil {
 		return p.model, nil
@@ -262,6 +263,8 @@ func (b *batch) asOfNow(l Lesson) Lesson {
 	return l
 }
 
+// share returns how many more lessons an account may contribute to the server-wide model, less those
+// that this batch has used.
 func (b *batch) share(ctx context.Context, account int64) (int64, error) {
 	if remaining, ok := b.shares[account]; ok {
 		return remaining, nil

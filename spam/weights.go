@@ -77,6 +77,8 @@ func (m *Model) learnWeights(l Lesson, features Features, most float64) {
 	}
 }
 
+// moveWeight adds step to the weight of a reason, within its bounds. It ignores a reason that is not
+// learnable, and a new one if the model has maxWeights.
 func (m *Model) moveWeight(name string, step float64) {
 	weight, known := m.weights[name]
 	if !isLearnable(name) || !known && len(m.weights) >= maxWeights {

@@ -158,7 +158,8 @@ func (t *transaction) refusesContent() bool {
 	return slices.ContainsFunc(t.replies, func(r reply) bool { return r.permanent() && r.command == bounce.Data })
 }
 
-// results converts the replies that a connection has given.
+// results converts the replies that a connection has given. It also remembers that the destination
+// accepts mail, and slows down for a relay that asks for that.
 func (w *worker) results(t *transaction, c *client) (all []storage.QueueResult) {
 	now := w.q.cfg.Now()
 	if slices.ContainsFunc(t.replies, reply.positive) {

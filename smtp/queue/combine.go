@@ -100,6 +100,8 @@ func (q *Queue) takeLeases(requests []leaseRequest) {
 	}
 }
 
+// takeLease proposes one lease for requests with distinct destinations, and answers each. Every
+// request counts as a holder of the lease, even if it got no recipients.
 func (q *Queue) takeLease(requests []leaseRequest) {
 	wants := make([]storage.QueueWant, len(requests))
 	for i, r := range requests {
@@ -168,6 +170,8 @@ func (q *Queue) putRecords(requests []recordRequest) {
 	}
 }
 
+// putResults records results in one command, and retries until that succeeds or the queue is cut off.
+// All attempts share a request ID, so the command is applied once.
 func (q *Queue) putResults(results []storage.QueueResult) {
 	request := make([]byte, 16)
 	rand.Read(request)

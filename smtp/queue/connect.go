@@ -101,7 +101,8 @@ func (w *worker) nextServer(t *transaction) error {
 	return cmp.Or(worst, errAllTried)
 }
 
-// dial makes a connection to the first host that can be reached.
+// dial sets w.client to an idle connection, or to a new one to the first host that can be reached. If
+// all hosts fail, it usually pauses the destination, and until the pause ends fails without trying.
 func (w *worker) dial(tried addressSet) error {
 	q := w.q
 	now := q.cfg.Now()
@@ -183,7 +184,8 @@ func (h *host) mustEncrypt(r *route) bool {
 	return len(h.tlsa) > 0 || h.encrypt || r.needs > assuredNothing
 }
 
-// encrypt starts TLS and counts the outcome for TLS reports.
+// encrypt starts TLS and counts the outcome for TLS reports. Unless the host requires TLS, the
+// connection stays in cleartext if useTLS is false or STARTTLS is not offered.
 func (q *Queue) encrypt(ctx context.Context, c *client, r *route, h *host, useTLS bool) error {
 	must := h.mustEncrypt(r)
 	if r.relay != nil && r.relay.TLS == "none" {
@@ -216,6 +218,7 @@ func (q *Queue) encrypt(ctx context.Context, c *client, r *route, h *host, useTL
 	return nil
 }
 
+// addressOf returns the remote IP address of a connection, or "".
 func addressOf(c net.Conn) string {
 	a, err := netip.ParseAddrPort(c.RemoteAddr().String())
 	if err != nil {

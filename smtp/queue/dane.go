@@ -70,8 +70,8 @@ func (t TLSA) matches(c *x509.Certificate) bool {
 	return bytes.Equal(data, t.Data)
 }
 
-// lookupTLSA sets a host's TLSA records. secure reports whether the MX answer was validated by
-// DNSSEC; otherwise DANE does not apply (RFC 7672 section 2.2).
+// lookupTLSA sets a host's TLSA records. secure reports whether the MX answer was validated by DNSSEC;
+// otherwise DANE does not apply (RFC 7672 section 2.2). After an error the host must not be used.
 func (q *Queue) lookupTLSA(ctx context.Context, h *host, secure bool) error {
 	if !secure || q.cfg.Port == 0 {
 		return nil
@@ -103,6 +103,8 @@ func (q *Queue) lookupTLSA(ctx context.Context, h *host, secure bool) error {
 	return nil
 }
 
+// addressesSecure reports whether DNSSEC validates a host's A or AAAA answer. A failed lookup counts
+// as not validated.
 func (q *Queue) addressesSecure(ctx context.Context, name string) bool {
 	for _, qtype := range []string{"A", "AAAA"} {
 		if ok, err := q.cfg.Resolver.Secure(ctx, qtype, name); err == nil && ok {

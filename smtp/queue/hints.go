@@ -72,6 +72,8 @@ func (c *hintCache) forget(key string) {
 // pause sets a flag under key that expires at until.
 func (c *hintCache) pause(key string, until time.Time) { c.put(key, hint{until: until}) }
 
+// paused reports whether the flag that pause has set under key is still set. Not every flag delays
+// something: "proven DOMAIN" means that the destination has accepted mail lately.
 func (c *hintCache) paused(key string, now time.Time) bool {
 	_, ok := c.get(key, now)
 	return ok
@@ -80,6 +82,7 @@ func (c *hintCache) paused(key string, now time.Time) bool {
 // failed records that a connection to host failed.
 func (c *hintCache) failed(host string, now time.Time) { c.pause("host "+host, now.Add(suspectFor)) }
 
+// suspect reports whether a connection to host has failed within suspectFor.
 func (c *hintCache) suspect(host string, now time.Time) bool { return c.paused("host "+host, now) }
 
 // disableExtensions records that host failed on an extension that it advertised.

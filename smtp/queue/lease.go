@@ -77,6 +77,8 @@ func (q *Queue) watchLeases(ctx context.Context) {
 	}
 }
 
+// revokeGone revokes the leases of the holders that have been unreachable for goneAfter checks. It
+// updates missing, which counts each node's missed checks from call to call.
 func (q *Queue) revokeGone(ctx context.Context, holders []string, missing map[string]int) {
 	present := map[string]bool{}
 	for _, n := range q.cfg.Nodes() {

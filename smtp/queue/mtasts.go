@@ -125,7 +125,9 @@ func (r *route) policyOf(h *host) policy {
 	return r.policy
 }
 
-// applySTS applies the policy of the domain, if it has one.
+// applySTS applies the domain's MTA-STS policy to r. An enforced policy requires a verified
+// certificate and removes the hosts that it does not name, unless they have DANE; if none is left,
+// applySTS returns a temporary refusal. A policy in testing mode only marks the hosts for reports.
 func (q *Queue) applySTS(ctx context.Context, r *route) *reply {
 	p, err := q.policyOf(ctx, r.domain)
 	if err != nil || p.mode == "" || p.mode == "none" {
@@ -189,6 +191,7 @@ func (q *Queue) policyOf(ctx context.Context, domain string) (stsPolicy, error) 
 // errPolicyInvalid means that a policy was fetched but cannot be used.
 var errPolicyInvalid = errors.New("the policy is invalid")
 
+// fetchResult classifies a failure to fetch an MTA-STS policy, for TLS reports.
 func fetchResult(err error) tlsResult {
 	switch {
 	case errors.Is(err, errPolicyInvalid):

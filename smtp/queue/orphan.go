@@ -15,6 +15,7 @@ type holders struct {
 	workers map[uint64]int // by token
 }
 
+// add changes the number of a lease's workers by n, which is negative when a worker is done.
 func (h *holders) add(token uint64, n int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -77,6 +77,7 @@ func readLine(r *bufio.Reader) (string, error) {
 	}
 }
 
+// splitReply parses one line of a reply. more reports whether further lines follow.
 func splitReply(line string) (code int, rest string, more bool, err error) {
 	if len(line) < 3 {
 		return 0, "", false, errReplySyntax

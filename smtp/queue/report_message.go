@@ -24,6 +24,7 @@ type original struct {
 	body      *storage.Body
 }
 
+// openOriginal opens and parses a queued message for a report. The caller must close its body.
 func (rp *reporter) openOriginal(ctx context.Context, m storage.QueueMessage) (*original, error) {
 	body, err := rp.cfg.Store.OpenBody(ctx, m.MessageID)
 	if err != nil {

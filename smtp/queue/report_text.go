@@ -197,6 +197,7 @@ type reportText struct {
 // maxShownSubject bounds the subject that is repeated, in characters.
 const maxShownSubject = 120
 
+// title returns the subject of the original message, decoded and shortened.
 func (rt *reportText) title() string {
 	title := []rune(printable(message.DecodeHeader(rt.about.Envelope.Subject)))
 	if len(title) > maxShownSubject {

@@ -140,8 +140,9 @@ func (q *Queue) literalRoute(r *route) (*route, *reply) {
 	return r, nil
 }
 
-// order sorts hosts by preference. Hosts of equal preference are shuffled (RFC 5321 section 5.1),
-// with recently failed hosts last. Hosts that would cause a mail loop are removed.
+// order sorts hosts by preference. Hosts of equal preference are shuffled (RFC 5321 section 5.1), with
+// recently failed hosts last. Hosts that would cause a mail loop are removed. It returns a refusal if
+// no host is left.
 func (q *Queue) order(r *route) *reply {
 	rand.Shuffle(len(r.hosts), func(i, j int) { r.hosts[i], r.hosts[j] = r.hosts[j], r.hosts[i] })
 	now := q.cfg.Now()

@@ -9,6 +9,8 @@ import (
 	"trivet/storage"
 )
 
+// loop starts workers for due mail until ctx ends. It looks when the queue changes, when a worker
+// wakes it, and every pollEvery, and also wakes the reporter.
 func (q *Queue) loop(ctx context.Context) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
@@ -71,7 +73,8 @@ func (q *Queue) schedule(ctx context.Context) {
 	}
 }
 
-// consider starts a worker for a destination if its limits allow.
+// consider starts a worker for a destination if its limits allow. A node other than the preferred one
+// first waits for preferredHeadStart.
 func (q *Queue) consider(ctx context.Context, d storage.QueueDestination, now time.Time, nodes []string) {
 	if q.hints.paused("busy "+d.Domain, now) {
 		return

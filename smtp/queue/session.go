@@ -19,7 +19,8 @@ const (
 	withSTARTTLS fallback = "starttls " // on port 465
 )
 
-// suggest adds a fallback to the error of a session, which may be nil.
+// suggest sets the fallback in the error of a session, and returns the same error, which may be nil.
+// An empty f withdraws an earlier suggestion.
 func suggest(f fallback, err error) error {
 	if session, ok := errors.AsType[*sessionError](err); ok {
 		session.fallback = f
@@ -27,6 +28,7 @@ func suggest(f fallback, err error) error {
 	return err
 }
 
+// uses reports whether the server at an address has needed a fallback within fallbackAge.
 func (q *Queue) uses(f fallback, address netip.AddrPort) bool {
 	return q.hints.paused(string(f)+address.String(), q.cfg.Now())
 }
@@ -60,7 +62,8 @@ func (q *Queue) connectHost(ctx context.Context, r *route, h *host, tried addres
 }
 
 // session opens a session at the first of the addresses that answers. It adds that address to tried,
-// or all if none answers.
+// or all if none answers. If a failure suggests a fallback, it remembers that and connects to the same
+// address again.
 func (q *Queue) session(ctx context.Context, r *route, h *host, addresses []netip.AddrPort,
 	tried addressSet) (*client, error) {
 	conn, address, err := q.dial(ctx, addresses)

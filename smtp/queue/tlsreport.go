@@ -98,6 +98,7 @@ func (rp *reporter) reportDomain(ctx context.Context, today int64, domain string
 	return rp.cfg.Store.ForgetTLS(ctx, today, domain)
 }
 
+// byDay returns the set of days for which there are counts.
 func byDay(counts []storage.TLSCount) map[int64]bool {
 	days := map[int64]bool{}
 	for _, c := range counts {

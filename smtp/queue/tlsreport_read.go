@@ -173,6 +173,7 @@ func cleaned(text string) string {
 	}, text[:min(len(text), maxTLSReportText)])
 }
 
+// domainOf returns a domain name from a report, cleaned, in lower case and without a final dot.
 func domainOf(text string) string { return strings.ToLower(strings.TrimSuffix(cleaned(text), ".")) }
 
 // cleanedAddress returns the canonical form of an IP address, or "" if text is invalid.

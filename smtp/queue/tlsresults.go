@@ -24,6 +24,7 @@ type policy struct {
 	text   string // the policy's strings, one per line; MX patterns have the prefix "mx:"
 }
 
+// stsReported returns an MTA-STS policy in the form in which TLS reports name it.
 func stsReported(domain string, p stsPolicy) policy {
 	var lines []string
 	for line := range strings.Lines(p.text) {

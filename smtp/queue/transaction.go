@@ -105,13 +105,15 @@ func (t *transaction) needsUTF8() bool {
 	return false
 }
 
-// answerAll gives every recipient the same reply, answerRest those without one.
+// answerAll gives every recipient the same reply.
 func (t *transaction) answerAll(r reply) {
 	for i := range t.replies {
 		t.replies[i] = r
 	}
 }
 
+// answerRest gives a reply to the recipients that the server has not refused. That includes those
+// accepted at RCPT, because the transaction has failed afterwards.
 func (t *transaction) answerRest(r reply) {
 	for i := range t.replies {
 		if t.replies[i].code == 0 || t.replies[i].positive() {

@@ -62,7 +62,8 @@ func (w *worker) markStarted() {
 	}
 }
 
-// lease returns up to most newly leased recipients, grouped by message.
+// lease returns up to most newly leased recipients, grouped by message. It returns nil if none is due,
+// the node must not send, or the request fails.
 func (w *worker) lease(most int) []storage.QueueRecipient {
 	defer w.markStarted()
 
@@ -148,7 +149,8 @@ func (w *worker) message(id int64) (storage.QueueMessage, error) {
 	return m, err
 }
 
-// result converts a reply into the result to record and notifies the observer.
+// result converts a reply into the result to record and notifies the observer. If the message cannot
+// be read, the result releases the recipient instead.
 func (w *worker) result(r storage.QueueRecipient, remote string, response reply) storage.QueueResult {
 	now := w.q.cfg.Now()
 	m, err := w.message(r.QueueID)

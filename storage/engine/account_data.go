@@ -42,6 +42,8 @@ func (e *Engine) AccountData(ctx context.Context, account int64) (AccountData, e
 	return data, ReadError("export the account", err)
 }
 
+// addRows adds an account's rows of a table. It skips a table that has neither [Table.Export] nor a
+// column account_id.
 func (d *AccountData) addRows(c *Conn, table Table, account int64) error {
 	has, err := c.Row("SELECT 1 FROM pragma_table_info(?) WHERE name = 'account_id'", nil,
 		table.Name)
@@ -60,6 +62,7 @@ func (d *AccountData) addRows(c *Conn, table Table, account int64) error {
 	}, account)
 }
 
+// exportRow returns a row by column name, without secretColumns, BLOBs and NULLs.
 func exportRow(st *sqlite.Stmt) map[string]any {
 	row := map[string]any{}
 	for i := range st.ColumnCount() {

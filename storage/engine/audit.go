@@ -38,6 +38,8 @@ func (e *Engine) AuditResult(index uint64) (Checksum, bool) {
 	return sum, ok
 }
 
+// applyAudit only answers with the command's index. [Machine.startAudit] computes the checksum after
+// the batch is committed.
 func applyAudit(t *Tx, _ audit) (any, error) { return t.Index, nil }
 
 // startAudit computes the checksum of the current state in the background. A failure is only

@@ -35,6 +35,8 @@ func (b *batch) run(entries []Entry) ([][]byte, error) {
 	return answers, b.commit(entries[len(entries)-1])
 }
 
+// apply begins the transaction and applies the entries, without committing. An entry that mail.db
+// already contains gets a nil answer, and is replayed for the other files if they may lack it.
 func (b *batch) apply(entries []Entry) ([][]byte, error) {
 	if _, err := b.m.files.mail.Exec("BEGIN IMMEDIATE"); err != nil {
 		return nil, err
@@ -129,6 +131,8 @@ func (b *batch) addTopics(topics []Topic) {
 	}
 }
 
+// savepoint runs a SAVEPOINT, RELEASE or ROLLBACK TO statement, or does nothing if the batch takes no
+// savepoints.
 func (b *batch) savepoint(sql string) error {
 	if !b.savepoints {
 		return nil

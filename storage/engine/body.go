@@ -157,7 +157,8 @@ func (b *Body) at(off int64) ([]byte, error) {
 	return b.plain[off%ChunkSize:], nil
 }
 
-// load reads a chunk. If the chunk is damaged, load repairs it from another node.
+// load reads chunk n into b.plain. If a local read fails, it first checks whether the body has moved
+// since it was opened, and otherwise repairs it from another node.
 func (b *Body) load(n int) error {
 	err := b.read(n)
 	if err == nil || b.remote != nil {
@@ -187,6 +188,7 @@ func (b *Body) load(n int) error {
 // repairTimeout limits how long a read waits for another node's copy.
 const repairTimeout = 30 * time.Second
 
+// read decompresses chunk n into b.plain and checks its length. Unlike load, it attempts no repair.
 func (b *Body) read(n int) error {
 	if n >= len(b.chunks) {
 		return fmt.Errorf("message %d has %d chunks for %d bytes", b.id, len(b.chunks), b.size)

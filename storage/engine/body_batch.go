@@ -32,6 +32,7 @@ func (e *Engine) OpenRef(ctx context.Context, ref BodyRef) (*Body, error) {
 // message's ID.
 func (r BodyRef) oneChunk() bool { return r.Size > 0 && r.Size <= ChunkSize }
 
+// bodyOf returns a body of one chunk, whose compressed bytes have been read already.
 func (e *Engine) bodyOf(ref BodyRef, data []byte) *Body {
 	return &Body{engine: e, id: ref.MessageID, size: ref.Size, chunks: []int64{ref.MessageID}, loaded: -1,
 		prefetched: data}

@@ -120,6 +120,8 @@ func (e *Engine) PrepareScanned(
 	return c, nil
 }
 
+// read reads a message to its end, into memory or a spool file, and hashes it. It parses the structure
+// too if m is nil.
 func (in *intake) read(
 	ctx context.Context, r io.Reader, m *message.Message,
 ) (c *Content, err error) {
@@ -203,6 +205,8 @@ func (sp *spool) spill() error {
 	return err
 }
 
+// content returns the finished message, which takes over the spool's buffer and file. m is its
+// structure if that was known before.
 func (sp *spool) content(buffers *sync.Pool, m *message.Message) (*Content, error) {
 	if sp.scanner != nil {
 		m = sp.scanner.Finish()

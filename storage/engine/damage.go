@@ -69,7 +69,8 @@ func (e *Engine) SetRebuilds(can bool) { e.machine.damage.rebuilds.Store(can) }
 // Damaged calls [Machine.Damaged].
 func (e *Engine) Damaged() error { return e.machine.Damaged() }
 
-// checkDamage reacts if err indicates a damaged file, and returns err.
+// checkDamage returns err. If err indicates a damaged file, it abandons the state so that another
+// node's replaces it; a node that has no other only logs the damage, once.
 func (m *Machine) checkDamage(err error) error {
 	if !IsDamaged(err) {
 		return err

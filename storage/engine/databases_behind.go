@@ -45,7 +45,8 @@ func (b *batch) changeDatabases(index uint64, changes []DatabaseChange) (allWrit
 }
 
 // isolate marks a copy as behind if err is a [dbfiles.Fault], so that the log can continue. It does so
-// only when the batch commits each command separately, so the file contains all earlier ones.
+// only when the batch commits each command separately, so the file contains all earlier ones. It
+// returns nil once the copy is marked, and any other error unchanged.
 func (b *batch) isolate(index uint64, err error) error {
 	var fault *dbfiles.Fault
 	if !b.savepoints || !errors.As(err, &fault) {

@@ -101,6 +101,7 @@ func ReadError(op string, err error) error {
 // IsDiskFull reports whether err comes from a full disk or an exhausted disk quota.
 func IsDiskFull(err error) bool { return disk.IsFull(err) }
 
+// openKind returns the kind for a failed file operation: KindDiskFull or KindInternal.
 func openKind(err error) Kind {
 	if IsDiskFull(err) {
 		return KindDiskFull

@@ -141,6 +141,7 @@ func applyForget(t *Tx, b forget) (any, error) {
 	return nil, err
 }
 
+// rollFullPack proposes to seal the open pack and start the next, if it has reached Config.PackBytes.
 func (h *housekeeper) rollFullPack(ctx context.Context) error {
 	id, size, err := h.openPack(ctx)
 	if err != nil || size < h.engine.cfg.PackBytes {
@@ -164,6 +165,8 @@ func (h *housekeeper) openPack(ctx context.Context) (id, size int64, err error) 
 	return last.id, size, err
 }
 
+// applyRollPack lists a new pack for the chunks from this command on. The files change when the batch
+// accepts the command.
 func applyRollPack(t *Tx, b rollPack) (any, error) {
 	var last int64
 	if _, err := t.DB.Row("SELECT max(id) FROM pack",

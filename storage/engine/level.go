@@ -84,6 +84,8 @@ type raiseLevel struct {
 	Level int `cbor:"1,keyasint"`
 }
 
+// applyRaiseLevel raises the level one step at a time, and emits [LevelRaised] for each. A level that
+// this release does not know is a fault and not a refusal, because newer nodes apply the command.
 func applyRaiseLevel(t *Tx, b raiseLevel) (any, error) {
 	if b.Level > Level {
 		return nil,

@@ -380,6 +380,7 @@ func encodeChunks(message int64, ids []int64) []byte {
 	return b
 }
 
+// decodeChunks reverses encodeChunks. No bytes stand for one chunk with the message's ID.
 func decodeChunks(message int64, b []byte) []int64 {
 	if len(b) == 0 {
 		return []int64{message}

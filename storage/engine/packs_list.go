@@ -75,6 +75,7 @@ func (l packList) minus(other packList) (ids []int64) {
 	return ids
 }
 
+// matches reports whether l lists the chunk id with the checksum of data.
 func (l packList) matches(id int64, data []byte) bool {
 	i, found := slices.BinarySearch(l.ids, id)
 	return found && data != nil && crc32.Checksum(data, castagnoli) == l.sums[i]

@@ -79,6 +79,7 @@ func (m *Machine) Prepare(ctx context.Context, get Get) error {
 	return durable.Sync(folder)
 }
 
+// askForPacks returns the IDs of the other node's sealed packs.
 func askForPacks(ctx context.Context, get Get) (ids []int64, err error) {
 	err = ask(ctx, get, askPacks, func(r *bufio.Reader) error {
 		n, err := binary.ReadUvarint(r)
@@ -185,6 +186,7 @@ func (m *Machine) preparePack(
 	return preparedPack{}, err
 }
 
+// askForList returns the IDs and checksums of the chunks in a sealed pack of the other node.
 func askForList(ctx context.Context, get Get, pack int64) (packList, error) {
 	var l packList
 	err := ask(ctx, get, fmt.Sprintf(askList, pack), func(r *bufio.Reader) error {
@@ -213,7 +215,9 @@ func askForList(ctx context.Context, get Get, pack int64) (packList, error) {
 	return l, err
 }
 
-// ownPack returns this node's own pack if it has all wanted chunks, otherwise nil.
+// ownPack returns this node's own pack if it has all wanted chunks, otherwise nil. A pack that cannot
+// be read counts as lacking them. The only error is that of ctx, and comes with a result that is not
+// nil.
 func (m *Machine) ownPack(ctx context.Context, id int64, want packList) (*preparedPack, error) {
 	c, err := openReader(filepath.Join(m.dir, packFileName(id)))
 	if err != nil {
@@ -379,8 +383,9 @@ func getChunks(
 	return next + 1, err
 }
 
-// readChunks stores the chunks of a response and returns the last ID. If the response is truncated
-// or damaged, the chunks before that point are kept.
+// readChunks stores the chunks of a response and returns the last ID. If the response is truncated or
+// damaged, the chunks before that point are kept. readErr reports that, and err a failure to store a
+// chunk.
 func readChunks(r *bufio.Reader, c *Conn, want packList) (last int64, readErr, err error) {
 	for {
 		step, data, err := readChunk(r)
@@ -398,6 +403,7 @@ func readChunks(r *bufio.Reader, c *Conn, want packList) (last int64, readErr, e
 	}
 }
 
+// readChunk reads one chunk of a response. step is its ID minus the previous one, or 0 at the end.
 func readChunk(r *bufio.Reader) (step int64, data []byte, err error) {
 	n, err := binary.ReadUvarint(r)
 	if err != nil || n == 0 {

@@ -140,6 +140,7 @@ func (e *Engine) Register(p Part) {
 	}
 }
 
+// merge inserts more into a sorted list. It panics if two elements compare equal.
 func merge[T any](sorted, more []T, compare func(a, b T) int) []T {
 	for _, one := range more {
 		at, taken := slices.BinarySearchFunc(sorted, one, compare)

@@ -29,6 +29,8 @@ func (e *Engine) Propose(
 	return repeated, err
 }
 
+// propose is [Engine.Propose] without the upload of large messages. It refuses a command that an older
+// node could not apply, and adds the precondition of ctx, if there is one.
 func (e *Engine) propose(
 	ctx context.Context, k *Command, request []byte, body, answer any,
 ) (repeated bool, err error) {
@@ -56,6 +58,8 @@ func (e *Engine) propose(
 	return repeated, err
 }
 
+// proposeEntry sends an encoded entry through the log and decodes its answer. The error for a
+// condition that no longer holds wraps [precondition.ErrOutdated].
 func (e *Engine) proposeEntry(ctx context.Context, log Log, entry []byte, answer any) (repeated bool, err error) {
 	result, err := log.Propose(ctx, entry)
 	if errors.Is(err, precondition.ErrTermEnded) {

@@ -127,6 +127,8 @@ func (e *Engine) upload(ctx context.Context, c *Content, parts *errgroup.Group) 
 // releases compare this text, so it must not change.
 const opMissingParts = "find the parts of the body"
 
+// applyPutPart stores a chunk that is sent ahead of its message, unless the packs already have that
+// chunk or the whole body.
 func applyPutPart(t *Tx, b putPart) (any, error) {
 	if len(b.Hash) != sha256.Size || b.N < 0 || len(b.Data) == 0 {
 		return nil, Fail("put part", KindInvalid, "")

@@ -82,8 +82,8 @@ func (t *Tx) returnBody(c Record, message, newID int64) error {
 	return t.machine.remote.Returned(t, message)
 }
 
-// relocate looks the body up again, and reports whether it was moved or returned since it was
-// opened.
+// relocate looks the body up again, and reports whether it was moved or returned since it was opened.
+// It points b to the current place.
 func (b *Body) relocate() (bool, error) {
 	now, err := b.engine.OpenBody(context.Background(), b.id)
 	if err != nil {

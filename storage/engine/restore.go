@@ -178,6 +178,7 @@ func (m *Machine) reopen() error {
 	return m.openAgain()
 }
 
+// openAgain opens the closed files and clears the record of damage. The caller holds mu and swap.
 func (m *Machine) openAgain() error {
 	if err := disk.RewriteWALs(m.dir); err != nil {
 		return err

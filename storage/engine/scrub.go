@@ -108,6 +108,8 @@ func (m *Machine) rewriting(do func(*files) error) error {
 	return m.writing(do)
 }
 
+// vacuum rewrites the database and truncates its WAL, so that neither keeps deleted data. It fails
+// with KindUnavailable if a reader still uses the WAL.
 func (c *Conn) vacuum() error {
 	err := errors.Join(c.script("PRAGMA temp_store=FILE"), c.script("VACUUM"),
 		c.script("PRAGMA temp_store=MEMORY"))

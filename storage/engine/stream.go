@@ -50,6 +50,7 @@ func (m *Machine) Stream(ctx context.Context) (*State, error) {
 	return s, nil
 }
 
+// measure computes what [State.Size] returns. The sources must be final.
 func (s *State) measure() {
 	s.size = int64(len(s.head())) + 1
 	for _, f := range s.sources {
@@ -214,6 +215,7 @@ func (s *State) add(dir, name string) error {
 	return nil
 }
 
+// freeze begins the read transaction, and notes the size and number of the file's pages in it.
 func (f *source) freeze() error {
 	if _, err := f.Exec("BEGIN"); err != nil {
 		return err

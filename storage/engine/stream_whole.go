@@ -55,6 +55,8 @@ func (m *Machine) StreamSince(
 	return m.streamSince(ctx, without, base, false)
 }
 
+// streamSince implements [Machine.StreamSince]. withTables also opens a view of the tables at the same
+// index, for their checksum.
 func (m *Machine) streamSince(
 	ctx context.Context, without []int64, base *pagepatch.Base, withTables bool,
 ) (*State, error) {

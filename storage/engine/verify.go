@@ -52,6 +52,7 @@ type verifier struct {
 	engine *Engine
 }
 
+// parts runs each [Part.Verify].
 func (v *verifier) parts(ctx context.Context) error {
 	for _, p := range v.engine.machine.parts {
 		if p.Verify == nil {
@@ -71,6 +72,8 @@ func (v *Verification) Problem(format string, args ...any) {
 	}
 }
 
+// files runs SQLite's integrity check on mail.db and the packs. Damage is listed as a problem, and
+// makes the node abandon its state if others can supply one.
 func (v *verifier) files(ctx context.Context) error {
 	v.engine.machine.swap.RLock()
 	defer v.engine.machine.swap.RUnlock()
@@ -184,6 +187,8 @@ func (v *verifier) recount(ctx context.Context, tempStore string) error {
 	})
 }
 
+// bodies checks every message body. It lists them a page at a time, so that no read transaction lasts
+// for the whole check.
 func (v *verifier) bodies(ctx context.Context, progress func(done, total int64)) error {
 	type row struct {
 		id, size int64
@@ -228,6 +233,8 @@ func (v *verifier) bodies(ctx context.Context, progress func(done, total int64))
 	return ReadError("check bodies", err)
 }
 
+// body checks a body against its SHA-256, want. It repairs a mismatch from another node, or else lists
+// a problem. It does not read a body that was moved out of the packs.
 func (v *verifier) body(ctx context.Context, id, size int64, want []byte) {
 	moved := false
 	err := v.engine.Read(ctx, func(c *Conn) (err error) {

@@ -19,6 +19,8 @@ type Sent struct {
 	To         []string // recipients, as in [Trail]
 }
 
+// emitSent emits [Sent] if the message was submitted, is forwarded, or has a recipient that leads to
+// other addresses. delivered lists the addresses of the local accounts that got it.
 func emitSent(t *engine.Tx, b dispatch, message int64, delivered []string) error {
 	if b.Submission == nil && b.Trail.For == "" && len(b.Trail.To) == 0 {
 		return nil

@@ -18,6 +18,8 @@ type calendarMark struct {
 	Proved string `cbor:"1,keyasint,omitempty"`
 }
 
+// markCalendar returns the mark that makes a dispatch emit [CalendarDelivered]. It returns nil if d
+// has no calendar part or no local recipient, or if older nodes could not apply the mark.
 func (s *Store) markCalendar(d Delivery) *calendarMark {
 	if len(d.Recipients) == 0 || !s.engine.Allows(kindDispatch, 4) ||
 		d.Content.Message().Root.Calendar() == nil {

@@ -49,6 +49,8 @@ func custodyOf(c *engine.Conn, queued int64) (custody Custody, _ error) {
 // lastIDBeside returns the last ID of the command that allocated id.
 func lastIDBeside(id int64) int64 { return id - id%engine.IDsPerCommand + engine.IDsPerCommand - 1 }
 
+// custody returns the [Custody] of the message that r traces, or of its bounce. It is zero if the
+// forwarding account has stored a copy itself.
 func (r *TrailRow) custody(c *engine.Conn, isBounce bool) (Custody, error) {
 	custody := Custody{Trace: r.ID, For: r.onFor, Enclosed: isBounce}
 

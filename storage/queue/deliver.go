@@ -97,6 +97,7 @@ func (s *Store) Deliver(ctx context.Context, d Delivery) (Delivered, error) {
 	return done[0], nil
 }
 
+// deliver proposes one delivery whose filters have run, with the simplest command that can express it.
 func (s *Store) deliver(ctx context.Context, d Delivery) (Delivered, error) {
 	d = s.supported(d)
 	full, err := s.dispatchOf(d)

@@ -214,6 +214,8 @@ func (s *Store) startOfTrail(d Delivery) trailStart {
 // clip truncates diagnostic text to MaxQueueReply bytes.
 func clip(s string) string { return engine.Clip(s, MaxQueueReply) }
 
+// encodeOutbound checks an envelope and converts it for the log. It leaves out repeated recipients,
+// and delivered ones that need no success report. It returns nil if none is left.
 func (s *Store) encodeOutbound(o *Outbound) (*outbound, error) {
 	if o == nil || len(o.Recipients) == 0 {
 		return nil, nil

@@ -62,6 +62,8 @@ func (s *Store) DeliverAll(ctx context.Context, all []Delivery) ([]Delivered, er
 	return done, err
 }
 
+// deliverAll makes one attempt at [Store.DeliverAll]: with one command if the deliveries fit, and
+// otherwise one by one.
 func (s *Store) deliverAll(ctx context.Context, all []Delivery) ([]Delivered, error) {
 	outbound, inline := 0, 0
 	for _, d := range all {
@@ -155,6 +157,8 @@ func (b dispatchAll) Apply(t *engine.Tx) error {
 	return err
 }
 
+// deliverEach proposes a command for each delivery. With an error it returns the results of those that
+// are already stored.
 func (s *Store) deliverEach(ctx context.Context, all []Delivery) ([]Delivered, error) {
 	var done []Delivered
 	for _, d := range withMarksLast(all) {

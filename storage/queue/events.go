@@ -90,7 +90,9 @@ func (s *Store) readFeedback(d Delivery) (*feedback, error) {
 	return &feedback{*report, clip(d.Proved)}, nil
 }
 
-// envelopeOf returns the zero Envelope while older nodes would judge the replies of any format.
+// envelopeOf returns what the envelope of d says about a possible bounce: whether the sender is null,
+// and the trace that a recipient's address names. Below verdictLevel it returns the zero Envelope,
+// because older nodes would judge the replies of any format.
 func (s *Store) envelopeOf(d Delivery) (e inbound.Envelope) {
 	if d.Trail == nil || s.engine.Level() < verdictLevel {
 		return e
@@ -143,6 +145,8 @@ func (b *dispatch) emitEvents(t *engine.Tx, message int64, stored []placement, d
 	return b.Feedback.apply(t, message)
 }
 
+// emitReceived emits [route.Taken] if the dispatch has a route, and [Received] for each account that
+// has stored a copy.
 func (b *dispatch) emitReceived(t *engine.Tx, message int64, stored []placement) error {
 	if b.Route != nil {
 		if err := engine.Emit(t, route.Taken{Route: b.Route, Trace: b.Trail.ID, Message: message,

@@ -36,6 +36,9 @@ func (s *Store) decide(ctx context.Context, all []Delivery) ([]Delivery, error) 
 	return all, nil
 }
 
+// decideFor runs an account's filters on d, or returns the decision that was saved when the copy had
+// to wait for a full mailbox. Nothing is sent from here, so the message is kept unless a script
+// discards it.
 func (s *Store) decideFor(
 	ctx context.Context, d *Delivery, in *scripts.Incoming, account int64,
 ) (scripts.Decision, error) {
@@ -58,6 +61,7 @@ func (s *Store) decideFor(
 	return decision, err
 }
 
+// incoming returns the message as input for rules and scripts.
 func (d *Delivery) incoming() *scripts.Incoming {
 	c := d.Content
 	return &scripts.Incoming{Summary: c.Message(), Read: func() sieve.Input {

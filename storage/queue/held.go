@@ -171,6 +171,8 @@ func eraseHeld(t *engine.Tx, e directory.Erased) error {
 	return eraseHeldTenure(t, directory.TenureErased{Address: e.Address, Last: math.MaxInt64})
 }
 
+// eraseHeldTenure deletes the copies that were held for an address within the erased range of IDs,
+// which is the time in which one holder had it.
 func eraseHeldTenure(t *engine.Tx, e directory.TenureErased) error {
 	ids, err := t.DB.Integers("SELECT id FROM held_copy WHERE on_for = ? AND id BETWEEN ? AND ? ORDER BY id",
 		e.Address, e.First, e.Last)

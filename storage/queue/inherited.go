@@ -31,6 +31,7 @@ func noteInherited(t *engine.Tx, before int64) error {
 	return err
 }
 
+// forgetInherited removes the record that a recipient is held only because of a restore or a copy.
 func forgetInherited(t *engine.Tx, id int64) error {
 	_, err := t.DB.Exec("DELETE FROM queue_inherited WHERE id = ?", id)
 	return err

@@ -62,6 +62,8 @@ func (s *Store) LeaseQueue(
 	return out.Token, out.Count, err
 }
 
+// applyLease leases due recipients to a node, the longest due of each domain first. The token is the
+// command's log index, so no two leases share one.
 func applyLease(t *engine.Tx, b lease) (any, error) {
 	if b.Node == "" || b.Expires <= t.At {
 		return nil,

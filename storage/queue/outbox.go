@@ -170,6 +170,8 @@ func applyClaimOutbox(t *engine.Tx, b claimOutbox) (any, error) {
 	return nil, err
 }
 
+// applyEndOutbox removes a message from the outbox, or keeps it there with b.Problem. Only a recall by
+// its owner fails if no row matches.
 func applyEndOutbox(t *engine.Tx, b endOutbox) (any, error) {
 	where := "id = ?"
 	args := []any{b.ID}

@@ -38,7 +38,8 @@ func (r QueueRecipient) Junk() bool { return r.Notify&flagJunk != 0 }
 // quotas maps IDs to accounts, with usage that includes the copies counted so far.
 type quotas map[int64]*directory.Account
 
-// take counts copies of a message against an account's quota, and reports whether they fit.
+// take counts copies of a message against an account's quota, and reports whether they fit. Copies
+// that do not fit are not counted.
 func (q quotas) take(c *engine.Conn, account, size, copies int64) (bool, error) {
 	a := q[account]
 	if a == nil {

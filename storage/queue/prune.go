@@ -57,6 +57,8 @@ func (s *Store) pruneQueue(ctx context.Context, trusted bool) error {
 	}
 }
 
+// applyForgetQueue deletes up to maxPrunedTrails of the oldest traces with their events, and up to as
+// many finished recipients that were listed as possible duplicates.
 func applyForgetQueue(t *engine.Tx, b forgetQueue) (any, error) {
 	type old struct {
 		id        int64

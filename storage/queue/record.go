@@ -12,8 +12,8 @@ import (
 )
 
 // RecordQueue records up to [MaxResults] delivery results. It returns the recipients whose results
-// were refused because their lease was lost or superseded. Repeating a call with the same request
-// ID has no effect.
+// were refused because their lease was lost or superseded. Repeating a call with the same request ID
+// has no effect. It shortens the texts in results in place.
 func (s *Store) RecordQueue(
 	ctx context.Context, request []byte, node string, results []QueueResult,
 ) (refused []int64, err error) {
@@ -37,6 +37,8 @@ func (b record) Layout() uint8 {
 	return 1
 }
 
+// applyRecord records delivery results, and answers with the recipients whose lease was no longer
+// held.
 func applyRecord(t *engine.Tx, b record) (any, error) {
 	if len(b.Results) > MaxResults {
 		return nil, engine.Fail("record results", engine.KindTooLarge, "")

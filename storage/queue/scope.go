@@ -87,6 +87,7 @@ const ofDomains = `instr(' ' || ? || ' ', ' ' || ifnull(nullif(r.owner, ''),
 // scope lists the domains of the administrator who requests a trace.
 type scope []string
 
+// has reports whether an address is in one of the domains.
 func (s scope) has(address string) bool {
 	return strings.Contains(address, "@") &&
 		slices.Contains(s, ASCIILower(directory.DomainOf(address)))

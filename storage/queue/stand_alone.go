@@ -29,6 +29,8 @@ func holdAll(t *engine.Tx, e *engine.StandingAlone) error {
 	return err
 }
 
+// renumberOutbox follows a renumbering of UIDs, for scheduled drafts and the messages that they answer
+// or forward.
 func renumberOutbox(t *engine.Tx, r mailbox.Renumbering) error {
 	if err := r.Update(t, "outbox", "mailbox_id", "uid"); err != nil {
 		return err

@@ -60,6 +60,8 @@ func (s *Store) Submitted(
 	return state, engine.ReadError("count submissions", err)
 }
 
+// readSubmission returns an account's limits and its usage in the hour of at, in Unix milliseconds.
+// limit applies where the account has none of its own.
 func readSubmission(
 	c *engine.Conn, account int64, limit SubmissionLimit, at int64,
 ) (SubmissionState, error) {

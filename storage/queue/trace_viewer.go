@@ -62,6 +62,9 @@ func (s scope) refusals() (string, []any) {
 		[]any{s.asJSON()}
 }
 
+// redact returns the rows as an administrator of the domains may see them. If a user of those domains
+// has submitted the message, the local recipients that the user wrote in other domains appear too, but
+// without their mailboxes.
 func (s scope) redact(c *engine.Conn, parts []TrailRow) (visible []TrailRow, _ error) {
 	for _, whole := range parts {
 		for _, p := range s.narrow([]TrailRow{whole}, "") {
@@ -91,6 +94,8 @@ type user struct {
 	targets map[string]bool
 }
 
+// userViewer returns the viewer for an account. It reads since when the account has had its address,
+// and the targets of its forward, scripts and rules.
 func (s *Store) userViewer(ctx context.Context, account int64) (viewer, error) {
 	u := user{id: account}
 	var targets []string
@@ -139,6 +144,8 @@ func (u user) trails() (string, []any) {
 
 func (u user) refusals() (string, []any) { return "j.account_id = ?", []any{u.id} }
 
+// redact returns the rows that concern the user as a recipient, a forwarder or the submitter, without
+// what concerns only others. parts must not be empty, and has the newest row first.
 func (u user) redact(c *engine.Conn, parts []TrailRow) (visible []TrailRow, _ error) {
 	// The account may have had another address when the message arrived.
 	own, err := c.Texts(`SELECT x.address FROM trail t JOIN trail_account x

@@ -241,7 +241,8 @@ func readParts(c *engine.Conn, names, arg string) ([]TrailRow, error) {
 		") ORDER BY t.id DESC LIMIT ?", ScanTrail, arg, maxTracedParts)
 }
 
-// mergeTrace merges the trace rows of one message, given newest first, into one trace.
+// mergeTrace merges the trace rows of one message, given newest first, into one trace. It reverses
+// parts in place.
 func mergeTrace(c *engine.Conn, parts []TrailRow) (Traced, error) {
 	slices.Reverse(parts)
 	first := parts[0]

@@ -70,7 +70,8 @@ func (t *Transaction) deliveries(ctx context.Context, m *Message) ([]storage.Del
 	return t.prepareCopies(ctx, m)
 }
 
-// prepareCopies is deliveries without bounces.
+// prepareCopies signs each copy and prepares it for the store. The first delivery also carries what
+// concerns the whole message: the recipients as written, the route, and a user's hourly count.
 func (t *Transaction) prepareCopies(ctx context.Context, m *Message) (all []storage.Delivery, _ error) {
 	for i := range m.copies {
 		d, err := t.delivery(ctx, m, &m.copies[i])
@@ -96,7 +97,8 @@ func (t *Transaction) prepareCopies(ctx context.Context, m *Message) (all []stor
 	return all, nil
 }
 
-// delivery signs one copy and prepares it for the store.
+// delivery signs one copy and prepares it for the store. Unless the copy is a notice, it first applies
+// the spam verdicts to c.external. The caller must close the content.
 func (t *Transaction) delivery(
 	ctx context.Context, m *Message, c *messageCopy,
 ) (storage.Delivery, error) {

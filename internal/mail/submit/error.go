@@ -31,6 +31,8 @@ func (e *Error) Status() string {
 // Temporary reports whether a retry may succeed.
 func (e *Error) Temporary() bool { return e.Code < 500 }
 
+// refuse returns a refusal with an SMTP reply code. subject and detail are the second and third
+// numbers of its enhanced status code.
 func refuse(code, subject, detail int, text string) *Error {
 	return &Error{Code: code, Enhanced: [3]int{code / 100, subject, detail}, Text: text}
 }

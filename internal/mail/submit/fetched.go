@@ -92,7 +92,8 @@ func (t *Transaction) redirectFetched(
 	return sent, err
 }
 
-// replaceUnprovenAuthor puts the fetching account into From, unless DMARC has passed.
+// replaceUnprovenAuthor puts the fetching account into the From of a fetched message's copy, unless
+// DMARC has passed or the copy already has its own header. It does nothing for other mail.
 func (r *router) replaceUnprovenAuthor(c *messageCopy) (err error) {
 	if m := r.message; !r.fetchedBy.IsNull() && c.header == nil && m.provenDomain() == "" {
 		c.header = HeaderVia(m.header, "", r.fetchedBy.Unquoted())

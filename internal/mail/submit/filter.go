@@ -70,6 +70,8 @@ func (t *Transaction) filter(ctx context.Context, r *router) error {
 	return nil
 }
 
+// filterCopy runs the filters of each account that gets a copy, and returns one decision for each. The
+// filters may add copies and responses to the message.
 func (f *filterRun) filterCopy(ctx context.Context, c *messageCopy) (all []scripts.Decision, _ error) {
 	in := &scripts.Incoming{Summary: cmp.Or(c.structure, f.message.structure),
 		Read: func() sieve.Input { return f.input(c) }}
@@ -170,6 +172,8 @@ func (f *filterRun) input(c *messageCopy) sieve.Input {
 	return in
 }
 
+// recipient returns what an account's filters need to know: its spam verdict, and the marks that it
+// has set earlier in this transaction, which are not stored yet.
 func (f *filterRun) recipient(account int64) scripts.Recipient {
 	m := f.message
 	return scripts.Recipient{Account: account, Pending: f.accounts[account].marks,
@@ -199,7 +203,9 @@ func (f *filterRun) decide(
 	return d, err
 }
 
-// carryOut adds the redirects and responses that a decision asks for. Junk causes none.
+// carryOut adds the redirects and responses that a decision asks for. Junk causes none. Mail from a
+// group gets no reject or vacation reply. If a redirect is not allowed, or a script rejects fetched
+// mail, it changes d to keep the message.
 func (f *filterRun) carryOut(
 	ctx context.Context, c *messageCopy, to scripts.Recipient, d *scripts.Decision,
 ) error {
@@ -244,6 +250,8 @@ func (f *filterRun) finish(ctx context.Context, c *messageCopy, d *scripts.Decis
 	return nil
 }
 
+// addResponse notes a response to be sent later, unless the account already has one with the same verb
+// and target. A reject is noted once for each envelope recipient.
 func (m *Message) addResponse(r response) {
 	if !slices.ContainsFunc(m.responses, func(other response) bool {
 		return other.account == r.account && other.Verb == r.Verb && other.Target == r.Target &&

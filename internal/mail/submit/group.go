@@ -17,7 +17,9 @@ import (
 
 var errNotGroupSender = refuse(550, 7, 2, "You may not send to this group")
 
-// expandGroup returns the copies for the members of a group. Their bounces go to the group's owner.
+// expandGroup returns the copies for the members of a group. Their bounces go to the group's owner. It
+// returns a refusal if the message has come through the group before, the sender may not write to it,
+// or it is empty.
 func (r *router) expandGroup(ctx context.Context, g storage.Group) ([]messageCopy, error) {
 	if r.message.wasForwardedFor(g.Address) {
 		return nil, errLoop

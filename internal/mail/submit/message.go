@@ -77,6 +77,8 @@ func (t *Transaction) Read(ctx context.Context, r io.Reader, lines *LineChecker)
 	return m, nil
 }
 
+// read spools the message, repairs its lines and sets m.header. The bytes as they arrived complete the
+// hash h, which becomes m.id.
 func (m *Message) read(r io.Reader, lines *LineChecker, h hash.Hash) (err error) {
 	if _, err := io.CopyBuffer(m.spool, io.TeeReader(r, h), m.spool.buffers.copying); err != nil {
 		return err

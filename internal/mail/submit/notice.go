@@ -54,6 +54,7 @@ func (r *router) notice(to storage.Account, key, subject, text string) (messageC
 	return messageCopy{key: key, accounts: []int64{to.ID}, notice: raw}, err
 }
 
+// texts returns the translator for notices in an account's language.
 func (r *router) texts(ctx context.Context, reader storage.Account) notice.Translator {
 	return notice.Texts(ctx, r.service.cfg.Preferences, reader.ID)
 }

@@ -83,6 +83,8 @@ func (s *Service) author(ctx context.Context, id int64, choices ...string) (stor
 	return account, mail.Address{Address: account.Address}, nil
 }
 
+// reportFailure tells the owner of a script that its notification was not sent, unless the owner has
+// had a notice of failure today.
 func (t *Transaction) reportFailure(ctx context.Context, m *Message, r response, cause error) error {
 	d := scripts.Decision{Account: r.account}
 	d.Fail(r.Failure("the notification to %s was not sent: %v", r.Target, cause))

@@ -62,6 +62,7 @@ func (t *Transaction) AddRecipient(ctx context.Context, r *Recipient) error {
 	return nil
 }
 
+// resolve sets where r leads, or returns the refusal for it.
 func (t *Transaction) resolve(ctx context.Context, r *Recipient) error {
 	r.domain = r.Path.Domain
 	if r.Path.HasLiteral() { // an address literal is never a hosted domain
@@ -94,7 +95,8 @@ func (t *Transaction) resolve(ctx context.Context, r *Recipient) error {
 	return nil
 }
 
-// acceptExternal decides on a recipient in a domain that is not hosted here.
+// acceptExternal decides on a recipient in a domain that is not hosted here. A user may write to any.
+// Another server may only if this one is the domain's backup MX; r is then marked for the primary.
 func (t *Transaction) acceptExternal(ctx context.Context, r *Recipient) error {
 	if t.fromUser() {
 		return nil

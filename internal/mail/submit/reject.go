@@ -40,6 +40,8 @@ func (s *Service) Reject(ctx context.Context, r Request, header []byte, reason s
 	return s.Send(ctx, r)
 }
 
+// mayBounce reports whether a rejected message may be returned to the sender to: not to the null
+// sender, a program or a mailing list, nor if the header shows that SPF or DMARC has failed.
 func mayBounce(to envelope.Path, header []byte) bool {
 	return !to.IsNull() && !isAutomatedSender(to.Local) && !summarize(header).automatic &&
 		!slices.ContainsFunc(message.AllHeaders(header, "Authentication-Results"),
@@ -112,6 +114,8 @@ func (t *Transaction) addBounces(ctx context.Context, m *Message) error {
 	return nil
 }
 
+// addBounce adds to m's copies the bounce for the rejections by the account id, unless the sender
+// cannot get mail.
 func (t *Transaction) addBounce(ctx context.Context, m *Message, id int64) error {
 	s := t.service
 	account, err := s.cfg.Store.Account(ctx, id)

@@ -217,6 +217,7 @@ func (h *parsedHeader) complete(from, id string, now time.Time) {
 	}
 }
 
+// replaceSender puts an address into the Sender field. It adds none if the header has none.
 func (h *parsedHeader) replaceSender(address string) {
 	for i, f := range h.fields {
 		if f.Is("Sender") {

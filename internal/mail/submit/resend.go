@@ -12,9 +12,10 @@ import (
 	"trivet/spf/dkim"
 )
 
-// resender returns the user's mailbox if the header says that the user passes on another's message:
-// in Resent-From (RFC 5322 section 3.6.6), or in Sender if it is an invitation, which is how Outlook
-// forwards a meeting. Otherwise it returns nil.
+// resender returns the user's mailbox if the header says that the user passes on another's message: in
+// Resent-From (RFC 5322 section 3.6.6), or in Sender if it is an invitation, which is how Outlook
+// forwards a meeting. Otherwise it returns nil. The error is a refusal if the user may not send as
+// that mailbox.
 func (t *Transaction) resender(ctx context.Context, m *Message, h *parsedHeader) (*mail.Address, error) {
 	by := h.mailbox("Resent-From")
 	if by == nil {

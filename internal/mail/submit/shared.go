@@ -19,7 +19,8 @@ const passedOnField = "X-Trivet-Passed-On"
 const maxHandOvers = 3
 
 // acceptShared decides on another server's recipient who leads to a server that shares a domain. If
-// nobody else gets the message, that server is asked now, so that no bounce is needed later.
+// nobody else gets the message, that server is asked now, so that no bounce is needed later. It sets
+// r.toShared if the address itself goes to that server, and takes it out of the forwards in r.Target.
 func (t *Transaction) acceptShared(ctx context.Context, r *Recipient) error {
 	to := &r.Target
 	if hasRouting(to.Shared) {

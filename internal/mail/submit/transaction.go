@@ -165,6 +165,7 @@ func (t *Transaction) newHash() hash.Hash {
 	return h
 }
 
+// appendCounted appends s after its length plus one, which leaves 0 to end a list.
 func appendCounted(dst []byte, s string) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(s)+1)), s...)
 }

@@ -47,7 +47,7 @@ func (m *Message) isJunkFor(account int64) bool {
 	return m.authentication().Quarantine || m.verdict(spam.Recipient{Account: account}).Action != spam.Accept
 }
 
-// isWanted reports whether any verdict accepts the message.
+// isWanted reports whether the message has no virus and any verdict accepts it.
 func (m *Message) isWanted() bool {
 	return !m.infected() && slices.ContainsFunc(m.Spam.Verdicts, func(v spam.Verdict) bool { return v.Action == spam.Accept })
 }
@@ -90,8 +90,9 @@ func (m *Message) judgeRedirected(ctx context.Context, c *messageCopy) {
 	}
 }
 
-// applyVerdicts applies the verdicts to the external recipients of a copy. Every copy passes here before it is
-// signed and stored.
+// applyVerdicts applies the verdicts to the external recipients of a copy, before it is signed and
+// stored. A recipient is held if the message has a virus, or if all addresses that forward to it hold
+// the message back as junk. A forged sender gets no bounce.
 func (m *Message) applyVerdicts(c *messageCopy, sender envelope.Path) {
 	forwarders := c.forwarders()
 	holds := map[string]held.Hold{}
