@@ -7,4 +7,5 @@
 // databases; the views read the tables of all parts.
 //
 // The views are declared in views*.go, and each column must be in docs/reference/mail-sql.md.
+// The view "contact" is with those of calendars, in views_calendar.go.
 package sql
