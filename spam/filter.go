@@ -162,8 +162,8 @@ func (f *Filter) policies(ctx context.Context, m *Message) []Policy {
 	return all
 }
 
-// policy returns a recipient's policy, or the default if there is none. It logs an error, and returns
-// the default then too.
+// policy returns a recipient's policy, or the default if f.Policies is nil or fails. A failure is
+// logged.
 func (f *Filter) policy(ctx context.Context, m *Message, to Recipient) Policy {
 	if f.Policies == nil {
 		return DefaultPolicy()

@@ -54,8 +54,8 @@ func (c nodeCommands) runAsOwner(root *cobra.Command) {
 	}
 }
 
-// dropRoot switches to the owner of the data directory if the process runs as root. A backup into a
-// directory that only root can write stays with root. A command that installs into the default
+// dropRoot switches to the owner of the data directory if the process runs as root. A backup command on
+// a directory that only root can write stays with root. A command that installs into the default
 // directory first gives that to serviceUser, if it is empty.
 func (c nodeCommands) dropRoot(command string, args []string) error {
 	if !owner.Current().IsRoot() {

@@ -185,7 +185,8 @@ func (h *host) mustEncrypt(r *route) bool {
 }
 
 // encrypt starts TLS and counts the outcome for TLS reports. Unless the host requires TLS, the
-// connection stays in cleartext if useTLS is false or STARTTLS is not offered.
+// connection stays in cleartext if useTLS is false or STARTTLS is not offered. It does nothing for a
+// relay whose TLS is "none".
 func (q *Queue) encrypt(ctx context.Context, c *client, r *route, h *host, useTLS bool) error {
 	must := h.mustEncrypt(r)
 	if r.relay != nil && r.relay.TLS == "none" {

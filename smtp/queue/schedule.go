@@ -74,7 +74,7 @@ func (q *Queue) schedule(ctx context.Context) {
 }
 
 // consider starts a worker for a destination if its limits allow. A node other than the preferred one
-// first waits for preferredHeadStart.
+// skips the destination until its mail has been due for preferredHeadStart.
 func (q *Queue) consider(ctx context.Context, d storage.QueueDestination, now time.Time, nodes []string) {
 	if q.hints.paused("busy "+d.Domain, now) {
 		return

@@ -13,7 +13,7 @@ import (
 
 // RecordQueue records up to [MaxResults] delivery results. It returns the recipients whose results
 // were refused because their lease was lost or superseded. Repeating a call with the same request ID
-// has no effect. It shortens the texts in results in place.
+// has no effect. It changes results in place: it shortens texts, and clears what older nodes do not know.
 func (s *Store) RecordQueue(
 	ctx context.Context, request []byte, node string, results []QueueResult,
 ) (refused []int64, err error) {

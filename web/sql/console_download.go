@@ -59,8 +59,8 @@ func (e *execution) download(ctx context.Context, w http.ResponseWriter, languag
 	return consoleProblem(err)
 }
 
-// consoleProblem converts an SQL error of the user's statement into a storage error of KindInvalid, for
-// the error page. It returns nil and other errors unchanged.
+// consoleProblem converts any SQL error, whatever its cause, into a storage error of KindInvalid, for
+// the error page. Other errors, and nil, pass unchanged.
 func consoleProblem(err error) error {
 	sqlErr := &storage.SQLError{}
 	if err == nil || !errors.As(err, &sqlErr) {

@@ -30,8 +30,8 @@ var laterField = lazyregexp.New(`(?im)^\s*((resent-)?(from|to|b?cc)|subject|cont
 // loginAuthor matches a From that has a login name in place of an address, as cron writes it.
 var loginAuthor = lazyregexp.New(`(?im)^From:[ \t]*(?:([\w.-]+)|[\w.-]+ \(([\w .-]+)\)|([\w .-]+?) <[\w.-]+>)\r\n(\S|\z)`)
 
-// qualifyAuthor adds the user's address to a From that has only a login name, such as "root", and
-// keeps the display name or else makes the login name one.
+// qualifyAuthor puts the user's address in place of a login name in From, such as "root". It keeps
+// the display name, or else uses the login name as one.
 func qualifyAuthor(header []byte, address string) []byte {
 	if value, _ := message.FindHeader(header, "From"); strings.Contains(value, "@") {
 		return header

@@ -92,7 +92,7 @@ func (m *Message) judgeRedirected(ctx context.Context, c *messageCopy) {
 
 // applyVerdicts applies the verdicts to the external recipients of a copy, before it is signed and
 // stored. A recipient is held if the message has a virus, or if all addresses that forward to it hold
-// the message back as junk. A forged sender gets no bounce.
+// the message back as junk. Unless the copy is for a group, a forged sender gets no bounce.
 func (m *Message) applyVerdicts(c *messageCopy, sender envelope.Path) {
 	forwarders := c.forwarders()
 	holds := map[string]held.Hold{}
