@@ -20,7 +20,6 @@ func TestWhichLessonsTrainWeights(t *testing.T) {
 	f.Must(err)
 	inbox, err := f.Mailbox(t.Context(), ann.ID, storage.Inbox)
 	f.Must(err)
-	//lint:ignore SA1019 Teach is the shortest way to a lesson by UID.
 	f.Must(f.Teach(t.Context(), inbox.ID, []storage.Range{{First: 1, Last: 1}}, true))
 	lessons, err := f.Lessons(t.Context(), 1)
 	f.Must(err)
