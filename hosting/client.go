@@ -23,7 +23,7 @@ func peerOf(r *http.Request) netip.Addr {
 func (t *table) client(r *http.Request) (client netip.Addr, scheme string) {
 	client, scheme = peerOf(r), "http"
 	trusted := t.proxies.Contains(client)
-	if r.TLS != nil || trusted && r.Header.Get("X-Forwarded-Proto") == "https" {
+	if r.TLS != nil || trusted && plaintext.ClaimsTLS(r) {
 		scheme = "https"
 	}
 	if !trusted {

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
@@ -38,6 +39,12 @@ func secureHeaders(h http.Header, tls bool) {
 func (s *Shell) requireTLS(w http.ResponseWriter, r *http.Request) bool {
 	if secure(r) {
 		return false
+	}
+
+	if plaintext.ClaimsTLS(r) && (!s.hasHost() || r.Host == s.host()) { // a redirect would lead back here
+		answer(w, http.StatusForbidden, fmt.Sprintf("this needs https; if %s is a reverse proxy, "+
+			"the administrator must list it in 'trivet site settings --trusted-proxies'", remoteIP(r)))
+		return true
 	}
 	if r.Method != http.MethodGet && r.Method != http.MethodHead || !s.hasHost() {
 		answer(w, http.StatusForbidden, "this needs https")

@@ -366,6 +366,34 @@ func TestPagesWithoutTLS(t *testing.T) {
 	}
 }
 
+// A redirect would lead back to the proxy without end.
+func TestUntrustedProxyIsNamed(t *testing.T) {
+	ts := newTestShell(t)
+	ask := func(host string) *httptest.ResponseRecorder {
+		r := httptest.NewRequest("GET", "http://"+host+"/login", nil)
+		r.RemoteAddr = "172.30.0.2:1234"
+		r.Header.Set("X-Forwarded-Proto", "https")
+
+		w := httptest.NewRecorder()
+		ts.shell.mux.ServeHTTP(w, r)
+		return w
+	}
+	wantAdvice := func(w *httptest.ResponseRecorder) {
+		t.Helper()
+		if got := w.Body.String(); w.Code != http.StatusForbidden || !strings.Contains(got, "172.30.0.2 is a reverse proxy") {
+			t.Errorf("got %d %q, want a refusal with the proxy's address", w.Code, got)
+		}
+	}
+
+	wantAdvice(ask("mail.example.org"))
+	if w := ask("other.example"); w.Code != http.StatusMovedPermanently {
+		t.Errorf("under another name: %d, want a redirect", w.Code)
+	}
+
+	ts.shell.host = nil
+	wantAdvice(ask("other.example"))
+}
+
 func TestAccountPage(t *testing.T) {
 	ts := newTestShell(t)
 	ts.logIn("ann@example.org")

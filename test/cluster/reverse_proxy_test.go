@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/coder/websocket"
+
 	"trivet/internal/testkit/await"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
@@ -57,6 +59,7 @@ func TestBehindAReverseProxy(t *testing.T) {
 				p.checkStranger()
 				p.checkWebmail()
 				p.checkJMAP()
+				p.checkWebSocket()
 				p.checkCalDAV()
 			})
 		})
@@ -246,6 +249,31 @@ func (p *proxied) checkJMAP() {
 	call := fmt.Sprintf(`{"using":["urn:ietf:params:jmap:core",%q],"methodCalls":[["Email/query",{"accountId":%q,"calculateTotal":true},"1"]]}`,
 		mail, session.PrimaryAccounts[mail])
 	p.want(p.ask("POST", strings.TrimPrefix(session.APIURL, proxiedURL), call, "Content-Type: application/json"), http.StatusOK, `"total":2`)
+}
+
+// checkWebSocket calls a method over JMAP's WebSocket.
+func (p *proxied) checkWebSocket() {
+	ctx := p.T.Context()
+	login := http.Request{Header: http.Header{}}
+	login.SetBasicAuth(proxiedAdmin, harness.Password)
+
+	options := &websocket.DialOptions{HTTPClient: &p.browser(1).Client, HTTPHeader: login.Header, Subprotocols: []string{"jmap"}}
+	socket, _, err := websocket.Dial(ctx, proxiedURL+"/jmap/ws", options)
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	defer socket.CloseNow()
+
+	const echo = `{"@type":"Request","using":["urn:ietf:params:jmap:core"],"methodCalls":[["Core/echo",{"said":"hello"},"1"]]}`
+	if err := socket.Write(ctx, websocket.MessageText, []byte(echo)); err != nil {
+		p.T.Fatal(err)
+	}
+
+	_, answer, err := socket.Read(ctx)
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	harness.WantAll(p.T, string(answer), `"said":"hello"`)
 }
 
 func (p *proxied) checkCalDAV() {

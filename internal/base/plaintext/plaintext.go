@@ -15,6 +15,13 @@ func Allowed(r *http.Request) bool {
 	return from.Addr().IsLoopback() || FromLocalProxy(r)
 }
 
+// ClaimsTLS reports whether a request says that its client has reached a proxy over TLS. Anybody can
+// say so. Traefik gives the scheme of a WebSocket as wss.
+func ClaimsTLS(r *http.Request) bool {
+	scheme := r.Header.Get("X-Forwarded-Proto")
+	return scheme == "https" || scheme == "wss"
+}
+
 // WithLocalProxy marks the context of a request that a proxy has sent over loopback without TLS.
 func WithLocalProxy(ctx context.Context) context.Context {
 	return context.WithValue(ctx, proxiedKey{}, true)
