@@ -52,6 +52,10 @@ func (d Dir) IsSetUp() (bool, error) {
 
 // CheckSetUp returns an error with the next step if the directory has not been set up.
 func (d Dir) CheckSetUp() error {
+	if d.isNewcomer() {
+		return fmt.Errorf("the node in %s has not entered its cluster yet; the log of 'trivet start' says what it waits for", d)
+	}
+
 	ok, err := d.IsSetUp()
 	if err != nil {
 		return err

@@ -101,6 +101,16 @@ func (d Dir) onlyPrepared() bool {
 	return err == nil && name == "" && d.Has(settingsName)
 }
 
+// isNewcomer reports whether 'trivet start' has begun to enter a cluster, and has installed nothing yet.
+func (d Dir) isNewcomer() bool {
+	if !d.Has(newcomerName) {
+		return false
+	}
+
+	name, err := d.firstContent()
+	return err == nil && name == ""
+}
+
 // IfEmpty calls setUp with the directory locked, unless a node is set up there. A node.toml alone is
 // not a node. It returns an error if the directory has other files.
 func (d Dir) IfEmpty(setUp func() error) error {

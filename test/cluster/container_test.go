@@ -184,8 +184,8 @@ func TestContainersOfThreeNodes(t *testing.T) {
 		all[2].start()
 		all[0].start()
 		all[0].awaitLog("cannot connect to mx2.test.example:7000")
-		if all[0].checkHealth() == nil {
-			t.Fatal("two of three nodes have founded a cluster")
+		if err := all[0].checkHealth(); err == nil || !strings.Contains(err.Error(), "has not entered its cluster") {
+			t.Fatalf("with two of three nodes, the health check says %v; want that the node waits", err)
 		}
 
 		all[1].start()
