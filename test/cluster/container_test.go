@@ -282,6 +282,31 @@ func TestContainersThatNeedAnAdministrator(t *testing.T) {
 	})
 }
 
+// A node that is restored from a backup admits the two that wait for it.
+func TestContainersAreRestored(t *testing.T) {
+	t.Parallel()
+	withEngine(t, 3, func(e *engine) {
+		all := e.createMembers()
+		last := all[2]
+		e.Run("install", "-d", "-m", "777", "backup")
+		last.service.Volumes = append(last.service.Volumes, e.Home+"/backup:/backup:rw")
+
+		all.each((*container).start)
+		all.wantOneCluster()
+		sent := last.deliver("admin", nil)
+		last.trivet("backup", "/backup")
+
+		all.each((*container).stop)
+		all.each((*container).wipe)
+		all[:2].each((*container).start)
+		last.runOnce("restore", "/backup")
+		last.start()
+
+		all.each((*container).awaitHealth)
+		all[0].wantMail(sent)
+	})
+}
+
 // runOnce runs a stopped container with another command.
 func (c *container) runOnce(command ...string) {
 	usual := c.image.Cmd
