@@ -177,7 +177,10 @@ func TestAssistantCredentials(t *testing.T) {
 
 	// Only its user sees and revokes an assistant.
 	id := n.Value(n.Run("assistant list "+ann, "!laptop"), "id")
-	n.Run("assistant show "+ann+" "+id, `"tool":"list_databases"`)
+	n.Run("assistant show "+ann+" "+id, `"tool":"list_databases"`, `"hosts":["helper.example"]`)
+	n.Has(native.Get(page), "<bdi>helper.example<")
+	n.Has(string(n.Plain("assistant", "list", ann)), "helper.example")
+	n.Has(string(n.Plain("account", "device", "list", ann)), " mcp ")
 	n.Has(n.Visitor("bob@b.example").Post(page+"/remove", "id="+id), "404 ")
 	n.Has(native.Post(page+"/remove", "id="+id), "303 ")
 	n.Has(n.ListByMCP(access), "401 ")

@@ -20,12 +20,7 @@ type devicesView struct {
 }
 
 // Scopes returns the short names of the data that a device may use.
-func (devicesView) Scopes(d identity.Device) []string {
-	if oauth.Has(d.Scope, oauth.MCP) {
-		return []string{oauth.MCP}
-	}
-	return oauth.Data(d.Scope)
-}
+func (devicesView) Scopes(d identity.Device) []string { return oauth.Opens(d.Scope) }
 
 func (p *pages) showDevices(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	devices, err := p.Store.Identities.Devices(r.Context(), v.Account.ID)

@@ -28,6 +28,6 @@ func printOAuthDevices(w io.Writer, all access.Devices) {
 	fmt.Fprintln(w, "ID\tNAME\tPROGRAM\tSCOPES\tFROM\tLAST USED")
 	for _, d := range all.Devices {
 		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\n", d.ID, d.Name, d.Program,
-			strings.Join(oauth.Data(d.Scope), " "), d.Remote, d.Used.Local().Format(time.DateTime))
+			strings.Join(oauth.Opens(d.Scope), " "), d.Remote, d.Used.Local().Format(time.DateTime))
 	}
 }

@@ -42,6 +42,14 @@ func Data(list string) []string {
 		func(s string) bool { return !Has(list, s) })
 }
 
+// Opens returns the short names of what a device with a scope can use: its [Data], or else [MCP].
+func Opens(scope string) []string {
+	if Has(scope, MCP) {
+		return []string{MCP}
+	}
+	return Data(scope)
+}
+
 // Within returns the supported scopes of a list that allowed has too, without duplicates. They keep
 // their names, because clients compare the granted scopes with those they asked for.
 func Within(list, allowed string) string {

@@ -81,6 +81,7 @@ type Assistant struct {
 	ID        int64     `json:"id"`
 	Name      string    `json:"name"`
 	Token     bool      `json:"token"` // it has a token that its user has made, and does not use OAuth
+	Hosts     []string  `json:"hosts"` // those that may have got its access; none for a token or a program on a device
 	Mail      bool      `json:"mail"`
 	Databases []string  `json:"databases"` // the chosen ones that the account can still read
 	Remote    string    `json:"remote"`    // its last IP address; empty until a token is used
@@ -108,12 +109,33 @@ func List(ctx context.Context, s *storage.Store, account storage.Account) ([]Ass
 
 	readable, err := Readable(ctx, s, account)
 	for i, d := range devices {
-		choice := parseChoice(d.Scope)
-		all[i] = Assistant{ID: d.ID, Name: d.Name, Token: d.Client == "", Mail: choice.Mail, Databases: []string{},
-			Remote: d.Remote, Created: d.Created, Used: d.Used}
-		for _, database := range choice.among(readable) {
-			all[i].Databases = append(all[i].Databases, database.Name)
-		}
+		all[i] = fromDevice(d, readable)
 	}
 	return all, err
+}
+
+// fromDevice describes the assistant of an account that can read the given databases.
+func fromDevice(d identity.Device, readable []storage.Database) Assistant {
+	choice := parseChoice(d.Scope)
+	a := Assistant{ID: d.ID, Name: d.Name, Token: d.Client == "", Hosts: hostsOf(d.Client), Mail: choice.Mail,
+		Databases: []string{}, Remote: d.Remote, Created: d.Created, Used: d.Used}
+
+	for _, database := range choice.among(readable) {
+		a.Databases = append(a.Databases, database.Name)
+	}
+	return a
+}
+
+// hostsOf returns the hosts of a client's https redirect URIs. An assistant chooses its own name, so
+// only they tell who has the access.
+func hostsOf(clientID string) []string {
+	self, _ := oauth.ParseClientID(clientID) // other clients have no such URI
+
+	hosts := []string{}
+	for _, uri := range self.Redirects {
+		if host := oauth.HostOfRedirect(uri); host != "" && !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
 }

@@ -2,8 +2,10 @@
 package cmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -43,13 +45,15 @@ func printToken(w io.Writer, t part.Token) {
 }
 
 func printList(w io.Writer, all []assistant.Assistant) {
-	fmt.Fprintln(w, "ID\tNAME\tREADS\tLAST USED")
+	fmt.Fprintln(w, "ID\tNAME\tHOST\tREADS\tLAST USED")
 	for _, a := range all {
 		used := "never"
 		if a.Remote != "" {
 			used = a.Used.Format(time.DateOnly) + " from " + a.Remote
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", a.ID, a.Name, a.Reads(), used)
+
+		hosts := cmp.Or(strings.Join(a.Hosts, ", "), "-")
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\n", a.ID, a.Name, hosts, a.Reads(), used)
 	}
 }
 
