@@ -8,13 +8,13 @@ import (
 	"trivet/storage"
 )
 
-// followHolds keeps the marker up to date while this node leads, so that manual pruning respects
-// legal holds too.
+// followHolds keeps the marker up to date until ctx ends, so that manual pruning respects
+// legal holds too. Only the leader runs it.
 func (s *Scheduler) followHolds(ctx context.Context) {
 	var known holdMark
 	clock.Every(ctx, backupPoll, func(ctx context.Context) {
 		var schedule Schedule
-		if !s.Leads() || s.LoadSetting(ctx, settingBackupSchedule, &schedule) != nil || schedule.Where == "" {
+		if s.LoadSetting(ctx, settingBackupSchedule, &schedule) != nil || schedule.Where == "" {
 			known = holdMark{}
 			return
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"trivet/backup"
@@ -13,77 +12,70 @@ import (
 	"trivet/internal/base/priority"
 	"trivet/internal/base/work"
 	"trivet/internal/storage/reserve"
-	"trivet/node/clock"
 )
 
 // Run ships the log and performs backups and checks while this node is the leader, until ctx
 // ends. The next leader resumes unfinished work.
 func (s *Scheduler) Run(ctx context.Context) {
-	var beside sync.WaitGroup
-	defer beside.Wait()
-	beside.Go(func() { s.shipLog(ctx) })
-	beside.Go(func() { s.followHolds(ctx) })
-	beside.Go(func() { s.watch(ctx) })
 	compared := false // whether the state has been compared with its backups
-	clock.Every(ctx, backupPoll, s.AsLeader(0, func(ctx context.Context) {
+	round := func(ctx context.Context) {
 		compared = compared || s.noticeRollback(ctx) == nil
-		status, err := s.Status(ctx)
-		switch check := status.dueCheck(s.Now()); {
-		case err != nil || status.Next.IsZero():
-			// Other checks report an unreadable state.
-			return
-		case status.Schedule.Continuous && status.shipped.Index == 0:
-			return // the backup must not precede the start of the log
-		case errors.Is(s.checkMarker(ctx, status.Schedule.Where), backup.ErrNoMarker):
-			return // the finding says so, and the work resumes as soon as the disk is back
-		case !s.Now().Before(status.Next):
-			err = s.backUpWhileLeading(ctx, status)
-		case check != checkNone:
-			err = s.checkWhileLeading(ctx, status, check)
-		case status.needsSurvey(s.Now()):
-			err = s.whileLeading(ctx, func(ctx context.Context) error { return s.surveyLog(ctx, status) })
-		}
-		if err != nil && ctx.Err() == nil {
+
+		if err := s.runDue(ctx); err != nil && ctx.Err() == nil {
 			s.Log.Warn("cannot record the result of a backup or check", "error", err)
 		}
-	}))
+	}
+
+	s.Work(ctx,
+		work.Job{Name: "back up", Effect: work.External, Every: backupPoll, Run: work.Func(round)},
+		work.Job{Name: "ship the log", Effect: work.External, EveryNode: true, Run: work.Func(s.shipLog)},
+		work.Job{Name: "record legal holds", Effect: work.External, Run: work.Func(s.followHolds)},
+		work.Job{Name: "watch the backups", Effect: work.External, Run: work.Func(s.watch)},
+	)
 }
 
-// errLostLeadership cancels a backup or check, which the new leader then resumes.
-var errLostLeadership = errors.New("another node leads")
+// runDue performs the backup, check or survey of the log that is due, if any. It returns the errors that it
+// could not record.
+func (s *Scheduler) runDue(ctx context.Context) error {
+	status, err := s.Status(ctx)
+	switch check := status.dueCheck(s.Now()); {
+	case err != nil || status.Next.IsZero():
+		return nil // other checks report an unreadable state
+	case status.Schedule.Continuous && status.shipped.Index == 0:
+		return nil // the backup must not precede the start of the log
+	case errors.Is(s.checkMarker(ctx, status.Schedule.Where), backup.ErrNoMarker):
+		return nil // the finding says so, and the work resumes as soon as the disk is back
+	case !s.Now().Before(status.Next):
+		return s.backUpAndRecord(ctx, status)
+	case check != checkNone:
+		return s.checkAndRecord(ctx, status, check)
+	case status.needsSurvey(s.Now()):
+		return atLowPriority(ctx, func(ctx context.Context) error { return s.surveyLog(ctx, status) })
+	}
+	return nil
+}
 
 // niceness gives a backup a third of another thread's share, so that it also ends on a busy machine.
 const niceness = 5
 
-// whileLeading runs do at low priority, so that mail comes first, and cancels it if this node loses
-// leadership.
-func (s *Scheduler) whileLeading(ctx context.Context, do func(context.Context) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	done := make(chan error, 1)
+// atLowPriority runs do so that mail comes first, and returns a panic as an error. It needs a goroutine,
+// because a thread cannot get its priority back.
+func atLowPriority(ctx context.Context, do func(context.Context) error) error {
+	done := make(chan error)
 	go func() {
 		priority.Lower(niceness)
 		done <- work.Recover(ctx, do)
 	}()
-	tick := time.NewTicker(backupPoll)
-	defer tick.Stop()
-	for {
-		select {
-		case err := <-done:
-			return cmp.Or(context.Cause(ctx), err)
-		case <-tick.C:
-			if !s.Leads() {
-				cancel(errLostLeadership)
-			}
-		}
-	}
+	return <-done
 }
 
-func (s *Scheduler) backUpWhileLeading(ctx context.Context, status Status) error {
-	err := s.whileLeading(ctx, s.backUp)
-	if errors.Is(err, errLostLeadership) || ctx.Err() != nil {
+// backUpAndRecord makes a scheduled backup and records the result. If ctx ends first, the backup stays due.
+func (s *Scheduler) backUpAndRecord(ctx context.Context, status Status) error {
+	err := atLowPriority(ctx, s.backUp)
+	if ctx.Err() != nil {
 		return nil
 	}
+
 	if err != nil {
 		s.Log.Error("the backup failed and will be retried", "error", err)
 		var lacking backup.Backup

@@ -47,7 +47,7 @@ func New(r *replica.Replica, members *cluster.Membership, runner *jobs.Runner) *
 }
 
 const (
-	// backupPoll is how often the leader checks whether a backup is due and whether it still leads.
+	// backupPoll is how often the leader checks whether a backup is due.
 	backupPoll = 2 * time.Second
 	// LeastBackupInterval is the shortest interval that a schedule may have.
 	LeastBackupInterval = 10 * time.Minute

@@ -111,9 +111,9 @@ func (s Status) share(kind checkKind) backup.Share {
 	return backup.Share{}
 }
 
-// checkWhileLeading checks the scheduled destination and records the result.
-func (s *Scheduler) checkWhileLeading(ctx context.Context, status Status, kind checkKind) error {
-	err := s.whileLeading(ctx, func(ctx context.Context) error {
+// checkAndRecord checks the scheduled destination and records the result. If ctx ends first, the check stays due.
+func (s *Scheduler) checkAndRecord(ctx context.Context, status Status, kind checkKind) error {
+	err := atLowPriority(ctx, func(ctx context.Context) error {
 		_, repository, _, err := s.scheduledDestination(ctx)
 		if err != nil {
 			return err
@@ -128,7 +128,7 @@ func (s *Scheduler) checkWhileLeading(ctx context.Context, status Status, kind c
 		}
 		return s.noteCheck(ctx, report)
 	})
-	if errors.Is(err, errLostLeadership) || ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return nil
 	}
 	if err != nil {

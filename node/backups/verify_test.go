@@ -22,7 +22,7 @@ func (f *shipping) check(after time.Duration, want checkKind) {
 		f.t.Fatalf("check %d is due, want %d", got, want)
 	}
 	if want != checkNone {
-		f.must(f.checkWhileLeading(f.t.Context(), f.status(), want))
+		f.must(f.checkAndRecord(f.t.Context(), f.status(), want))
 	}
 }
 

@@ -23,14 +23,13 @@ type watcher struct {
 	looked, renewed, probed time.Time
 }
 
-// watch renews the claim and probes the last backup whenever this node leads, until ctx ends.
+// watch renews the claim and probes the last backup until ctx ends. Only the leader runs it.
 func (s *Scheduler) watch(ctx context.Context) {
+	defer s.unreachable.Store(nil)
+
 	w := watcher{Scheduler: s}
 	clock.Every(ctx, time.Second, func(ctx context.Context) {
-		if !s.Leads() {
-			w = watcher{Scheduler: s}
-			s.unreachable.Store(nil)
-		} else if err := w.round(ctx); err != nil {
+		if err := w.round(ctx); err != nil {
 			s.Log.Debug("cannot look at the backups", "error", err)
 		}
 	})
