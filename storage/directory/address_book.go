@@ -12,12 +12,15 @@ import (
 // directoryLevel is the first feature level at which a domain can have a directory.
 const directoryLevel = 9
 
+// unlistingLevel is the feature level at which [unlistOlderDomains] runs.
+const unlistingLevel = 11
+
 func (l Lists) hasDirectories() bool { return l.engine.Level() >= directoryLevel }
 
 // unlistOlderDomains keeps the directory off for domains from a release that had none. A state that
 // has run at level 9 or 10 keeps the directories that its users have seen.
 func unlistOlderDomains(t *engine.Tx, e engine.LevelRaised) error {
-	if e.Level != 11 || e.From >= directoryLevel {
+	if e.Level != unlistingLevel || e.From >= directoryLevel {
 		return nil
 	}
 	return t.ExecAll([]string{

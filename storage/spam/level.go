@@ -1,10 +1,9 @@
 package spam
 
-// From personalLevel on, the state knows implied lessons, signed senders and each account's share of the model.
-const personalLevel = 6
-
-// From filterLevel on, the state has models, lessons, policies and verdicts.
-const filterLevel = 3
-
-// From repeatedVerdictLevel on, reputation disregards a lesson that only repeats the filter's verdict.
-const repeatedVerdictLevel = 12
+// The feature levels at which the filter's state changed.
+const (
+	filterLevel          = 3  // the state has models, lessons, policies and verdicts
+	modelFormatLevel     = 4  // models have their present format
+	personalLevel        = 6  // it knows implied lessons, signed senders and each account's share of the model
+	repeatedVerdictLevel = 12 // reputation disregards a lesson that only repeats the filter's verdict
+)

@@ -82,7 +82,7 @@ func removeAccount(t *engine.Tx, a directory.AccountRemoved) error {
 // dropOrphanedShares deletes the training quotas that earlier releases left behind for deleted
 // accounts.
 func dropOrphanedShares(t *engine.Tx, raised engine.LevelRaised) error {
-	if raised.Level != 6 {
+	if raised.Level != personalLevel {
 		return nil
 	}
 	_, err := t.DB.Exec(`DELETE FROM spam_share

@@ -12,13 +12,13 @@ import (
 // model format changes.
 const maxRelearned = 1000
 
-// relearnSpam deletes all models when the cluster reaches level 4, which changed their format, and
+// relearnSpam deletes all models when the cluster reaches [modelFormatLevel], and
 // requeues their messages that still exist. It also resets the accounts' training quotas. Sender
 // reputations count these lessons a second time.
 //
 // Below that level, lessons stay queued and nodes of this release do not score content.
 func relearnSpam(t *engine.Tx, raised engine.LevelRaised) error {
-	if raised.Level != 4 {
+	if raised.Level != modelFormatLevel {
 		return nil
 	}
 	learned, err := engine.ScanAll(t.DB, `SELECT account_id, hash, unwanted FROM (SELECT account_id, hash, unwanted, n,
