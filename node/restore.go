@@ -28,16 +28,8 @@ func RestoreWith(
 	return r.Held, err
 }
 
-// RestoreTrial is like [RestoreWith], but the cluster contacts nobody and lets nothing expire until
-// it is activated.
-func RestoreTrial(
-	ctx context.Context, dir datadir.Dir, s config.Settings, state io.Reader, step func(*storage.Store) error,
-) (held int, err error) {
-	r, err := RestoreAs(ctx, gatestate.Trial, dir, s, state, step)
-	return r.Held, err
-}
-
-// RestoreAs is [RestoreWith] or [RestoreTrial], and also returns the work that waits.
+// RestoreAs is like [RestoreWith], and also returns the work that waits. In the mode Trial, the cluster
+// contacts nobody and lets nothing expire until it is activated.
 func RestoreAs(
 	ctx context.Context, mode gatestate.Mode, dir datadir.Dir, s config.Settings, state io.Reader,
 	step func(*storage.Store) error,

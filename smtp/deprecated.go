@@ -1,6 +1,9 @@
 package smtp
 
-import "trivet/internal/mail/submit"
+import (
+	"trivet/internal/mail/submit"
+	"trivet/storage"
+)
 
 // CheckPost returns the error that Post would return for the envelope of p. It does not read
 // p.Message.
@@ -9,3 +12,8 @@ import "trivet/internal/mail/submit"
 func (s *Server) CheckPost(p Post) error {
 	return s.post(p, func(r submit.Request) error { return s.submitter.Check(s.ctx, r) })
 }
+
+// LeaveByMail returns the mailto URI that asks the owner of a group to remove a member.
+//
+// Deprecated: Submission adds this URI to the mail of a group.
+func LeaveByMail(g storage.Group) string { return submit.UnsubscribeMailto(g) }

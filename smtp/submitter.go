@@ -88,9 +88,6 @@ func (c *Config) ReturnTo(ctx context.Context, sender string) (string, error) {
 // SigningKeys returns those keys of a domain that are active.
 func SigningKeys(known []storage.DKIMKey) []dkim.PrivateKey { return submit.SigningKeys(known) }
 
-// LeaveByMail returns the mailto URI that asks the owner of a group to remove a member.
-func LeaveByMail(g storage.Group) string { return submit.UnsubscribeMailto(g) }
-
 // delegatingStore is a store in which accounts can let colleagues send for them.
 type delegatingStore interface {
 	MailDelegators(ctx context.Context, delegate int64) ([]storage.Colleague, error)

@@ -174,9 +174,6 @@ func (s *Senders) Wrote(account int64, to []smtp.Correspondent) {
 	s.acquaintance.Written(account, names)
 }
 
-// Run writes this node's sender records. On the leader it also prunes them and sends digests, until ctx ends.
-func (s *Senders) Run(ctx context.Context) { s.service.Work(ctx, s.backgroundJobs()...) }
-
 func (s *Senders) backgroundJobs() []work.Job {
 	lead := s.service.AsLeader(pruneSendersEvery, func(ctx context.Context) {
 		now := s.service.Now()

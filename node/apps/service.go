@@ -52,9 +52,6 @@ func (s *Service) Operations() map[string]control.Operation {
 	}
 }
 
-// Run starts due triggers and releases the environments of removed sites, until ctx ends.
-func (s *Service) Run(ctx context.Context) { s.sites.Work(ctx, s.Jobs()...) }
-
 // Jobs returns the background work of applications.
 func (s *Service) Jobs() []work.Job {
 	return []work.Job{

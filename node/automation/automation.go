@@ -3,7 +3,6 @@
 package automation
 
 import (
-	"context"
 	"time"
 
 	"trivet/internal/base/work"
@@ -45,9 +44,6 @@ func (p *Part) Operations() map[string]control.Operation {
 		SetSchedule.Bind(p.setSchedule), ListSchedules.Bind(p.listSchedules), RunSchedule.Bind(p.runSchedule),
 		RemoveSchedule.Bind(p.removeSchedule))
 }
-
-// Run works while this node leads, until ctx ends.
-func (p *Part) Run(ctx context.Context) { p.replica.Work(ctx, p.Jobs()...) }
 
 // Jobs returns the part's background work. An account runs one query at a time.
 func (p *Part) Jobs() []work.Job {

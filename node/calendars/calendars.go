@@ -72,9 +72,6 @@ func (p *Part) submit(ctx context.Context, m groupware.Message) ([]storage.Deliv
 	return all, err
 }
 
-// Run does the background work, until ctx ends.
-func (p *Part) Run(ctx context.Context) { p.Work(ctx, p.backgroundJobs()...) }
-
 func (p *Part) backgroundJobs() []work.Job {
 	job := func(name string, effect work.Effect, every time.Duration, run func(context.Context) error) work.Job {
 		return work.Job{Name: name, Effect: effect, Every: every, Run: func(ctx context.Context) error {

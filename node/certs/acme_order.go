@@ -35,9 +35,6 @@ type acmeProblem struct {
 // next returns the time of the next retry.
 func (p acmeProblem) next() time.Time { return p.At.Add(acmeBackoff.After(p.Failures)) }
 
-// Run orders and renews certificates while this node leads, until ctx ends.
-func (m *Manager) Run(ctx context.Context) { m.Work(ctx, m.backgroundJobs()...) }
-
 func (m *Manager) backgroundJobs() []work.Job {
 	return []work.Job{
 		{Name: "order or renew certificates", Effect: work.External, Every: acmePoll, Run: m.orderDue},

@@ -29,7 +29,7 @@ type Part struct {
 	submitter func() *submit.Service // returns nil while the node starts
 }
 
-// New returns the part. It fetches nothing until [Part.Run] is called.
+// New returns the part. It fetches nothing until the jobs of [Part.Feature] run.
 func New(
 	r *replica.Replica, spam *antispam.Service, out *outbound.Sender, submitter func() *submit.Service,
 ) *Part {
@@ -43,9 +43,6 @@ func New(
 	})
 	return p
 }
-
-// Run fetches while this node leads and can store mail, until ctx ends.
-func (p *Part) Run(ctx context.Context) { p.replica.Work(ctx, p.Jobs()...) }
 
 // Jobs returns the part's background work.
 func (p *Part) Jobs() []work.Job {

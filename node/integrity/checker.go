@@ -1,7 +1,6 @@
 package integrity
 
 import (
-	"context"
 	"net/http"
 	"time"
 
@@ -47,9 +46,6 @@ func (c *Checker) PeerHandlers() map[string]http.Handler {
 		pathDivergence: http.HandlerFunc(c.serveDivergence),
 	}
 }
-
-// Run does the housekeeping, indexes older mail and compares states while this node leads, until ctx ends.
-func (c *Checker) Run(ctx context.Context) { c.Work(ctx, c.backgroundJobs()...) }
 
 func (c *Checker) backgroundJobs() []work.Job {
 	round := time.Duration(c.Settings.Housekeeping)

@@ -19,9 +19,6 @@ import (
 // attempt blocks writes.
 const retryRounds = 30
 
-// Run scrubs this node within its scrub hours, when it is its turn, until ctx ends.
-func (s *Service) Run(ctx context.Context) { s.Work(ctx, s.backgroundJobs()...) }
-
 func (s *Service) backgroundJobs() []work.Job {
 	round := time.Duration(s.Settings.Housekeeping)
 	scrub := func(ctx context.Context) error {

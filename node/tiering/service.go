@@ -34,9 +34,6 @@ const (
 	settingFailure = "tier.failure"
 )
 
-// Run moves mail while this node leads, and examines the objects that it fails to read.
-func (s *Service) Run(ctx context.Context) { s.node.Work(ctx, s.Jobs()...) }
-
 // Jobs returns the background work of tiered storage.
 func (s *Service) Jobs() []work.Job {
 	round := time.Duration(s.node.Settings.Housekeeping)

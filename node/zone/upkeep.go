@@ -31,12 +31,9 @@ const (
 // errNotVisible marks the error for a key whose record not all name servers have.
 var errNotVisible = errors.New("the next DKIM key is not used yet")
 
-// Run rotates the DKIM keys of published domains and updates their records on the leader, until ctx ends.
-//
-// It publishes a new key, signs with it once all of the zone's name servers have had it for settleTime,
-// and withdraws the old one a week later.
-func (z *Zones) Run(ctx context.Context) { z.Work(ctx, z.backgroundJobs()...) }
-
+// backgroundJobs rotates the DKIM keys of published domains and updates their records. The leader publishes a
+// new key, signs with it once all of the zone's name servers have had it for settleTime, and withdraws the old
+// one a week later.
 func (z *Zones) backgroundJobs() []work.Job {
 	return []work.Job{
 		{Name: "update published DNS records", Effect: work.External, Every: upkeepPoll, Run: z.upkeepDue},
