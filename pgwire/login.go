@@ -238,8 +238,9 @@ func (s *session) sqlUser() storage.SQLUser {
 
 // openSQL opens a session of storage on the client's database.
 func (s *session) openSQL(consistency storage.Consistency) (storage.SQLSession, error) {
-	ctx := mailview.WithDialect(s.server.ctx, s.settings[mailview.DialectSetting])
-	return s.server.cfg.Databases.OpenSQL(ctx, s.sqlUser(), s.database, consistency)
+	user := s.sqlUser()
+	user.MailDialect = s.settings[mailview.DialectSetting]
+	return s.server.cfg.Databases.OpenSQL(s.server.ctx, user, s.database, consistency)
 }
 
 // open applies the startup options, checks the user's access and opens the database. The session then

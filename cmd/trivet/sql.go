@@ -15,7 +15,6 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
-	"trivet/internal/pgsql/mailview"
 	"trivet/node/config"
 	"trivet/node/manage"
 	"trivet/node/transfer"
@@ -198,7 +197,9 @@ func (s *sqlShell) printTiming(begun time.Time) {
 
 // connectSQL opens the connection that the flags describe, in their dialect.
 func connectSQL(ctx context.Context, c *cli.Invocation, o sqlOptions, password string) (*pgconn.PgConn, error) {
-	return sqlTarget(c, o, password).Open(mailview.WithDialect(ctx, o.dialect))
+	target := sqlTarget(c, o, password)
+	target.MailDialect = o.dialect
+	return target.Open(ctx)
 }
 
 // sqlTarget returns the connection target that the flags describe.

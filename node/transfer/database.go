@@ -55,7 +55,8 @@ type SQLTarget struct {
 	User, Password string
 	Insecure       bool // do not verify the server's certificate
 	Linearizable   bool
-	Mail           bool // statements may read mail.message and the other views
+	Mail           bool   // statements may read mail.message and the other views
+	MailDialect    string // see [storage.SQLUser]
 	Notices        io.Writer
 }
 
@@ -83,8 +84,8 @@ func (t SQLTarget) Open(ctx context.Context) (*pgconn.PgConn, error) {
 	if !t.Mail {
 		config.RuntimeParams[mailview.Setting] = "off"
 	}
-	if name := mailview.Dialect(ctx); name != "" {
-		config.RuntimeParams[mailview.DialectSetting] = name
+	if t.MailDialect != "" {
+		config.RuntimeParams[mailview.DialectSetting] = t.MailDialect
 	}
 	if t.Linearizable {
 		config.RuntimeParams["trivet.consistency"] = string(storage.ConsistencyLinearizable)

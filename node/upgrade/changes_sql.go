@@ -170,8 +170,7 @@ func (t *trial) savedQuery(ctx context.Context, account int64, in, name string) 
 // that changes the schema. No release runs one whose database is gone.
 func (t *trial) compileQuery(ctx context.Context, owner storage.Account, in string, q storage.TeamQuery) error {
 	view, _ := url.ParseQuery(q.View) // the console has encoded it
-	ctx = mailview.WithDialect(ctx, view.Get(mailview.DialectKey))
-	user := storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true}
+	user := storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true, MailDialect: view.Get(mailview.DialectKey)}
 
 	session, err := t.store.OpenSQL(ctx, user, in, storage.ConsistencyLocal)
 	if storage.KindOf(err) == storage.KindNotFound {

@@ -48,6 +48,7 @@ func (s *Store) KeepsPrivilege(
 func (s *Store) cachedAccess(
 	ctx context.Context, asOf uint64, user SQLUser, name string,
 ) (accessResult, error) {
+	user.MailDialect = "" // a client chooses it freely, and must not fill the cache
 	return s.access.Get(asOf, accessKey{user, name}, func() (accessResult, error) {
 		return s.sqlAccess(ctx, user, name)
 	})

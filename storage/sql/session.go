@@ -176,6 +176,9 @@ type SQLUser struct {
 	// the account's own messages and no more, even for an administrator.
 	Confined   bool
 	ConfinedTo int64
+	// MailDialect is the dialect of a session on the database mail: postgresql, sqlite, or "" for the
+	// default. Other databases ignore it.
+	MailDialect string
 }
 
 // OpenSQL opens a session on the named database. It fails with KindNotFound if the database does

@@ -8,7 +8,6 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/pgsql/mailview"
 	"trivet/storage/collection"
 	"trivet/storage/database"
 	"trivet/storage/directory"
@@ -378,7 +377,7 @@ func (s viewSession) Close() {
 func (s *Store) openViews(
 	ctx context.Context, user SQLUser, before func(context.Context) error, linearizable bool,
 ) (SQLSession, error) {
-	definitions, err := viewDefinitions(mailview.Dialect(ctx))
+	definitions, err := viewDefinitions(user.MailDialect)
 	if err != nil {
 		return nil, err
 	}

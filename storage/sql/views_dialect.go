@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"trivet/internal/pgsql/dialect"
-	"trivet/internal/pgsql/mailview"
 	"trivet/storage/engine"
 )
 
@@ -27,7 +26,7 @@ func viewDefinitions(name string) ([]string, error) {
 
 // translatedViews returns a session on the views, wrapped by the translator if its dialect needs that.
 func (s *Store) translatedViews(ctx context.Context, session SQLSession, user SQLUser) (SQLSession, error) {
-	if mailview.Dialect(ctx) != dialect.PostgreSQL {
+	if user.MailDialect != dialect.PostgreSQL {
 		return session, nil
 	}
 

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"trivet/internal/base/csvfile"
-	"trivet/internal/pgsql/mailview"
 	"trivet/storage"
 	"trivet/storage/database"
 )
@@ -73,8 +72,8 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user caller) error 
 		return &storage.SQLError{State: "22023", Message: "only the database mail has a choice of dialect", Hint: `leave out "dialect"`}
 	}
 
-	inDialect := r.WithContext(mailview.WithDialect(r.Context(), in.Dialect))
-	session, err := s.open(inDialect, user, in.Database, in.Consistency)
+	user.MailDialect = in.Dialect
+	session, err := s.open(r, user, in.Database, in.Consistency)
 	if err != nil {
 		return err
 	}

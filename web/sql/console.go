@@ -187,6 +187,10 @@ func privilegeOf(d storage.Database, a storage.Account) string {
 
 // open opens an SQL session for the visitor.
 func (c *Console) open(ctx context.Context, v *web.Visit, database string, consistency storage.Consistency) (storage.SQLSession, error) {
-	user := storage.SQLUser{AccountID: v.Account.ID, Admin: v.Account.Admin, Mail: true}
-	return c.store.OpenSQL(ctx, user, database, consistency)
+	return c.store.OpenSQL(ctx, sqlUserOf(v), database, consistency)
+}
+
+// sqlUserOf returns the user as whom a visitor's own statements run.
+func sqlUserOf(v *web.Visit) storage.SQLUser {
+	return storage.SQLUser{AccountID: v.Account.ID, Admin: v.Account.Admin, Mail: true}
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"trivet/internal/pgsql/dialect"
-	"trivet/internal/pgsql/mailview"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
@@ -187,7 +186,10 @@ func (c *Console) newExecution(ctx context.Context, v *web.Visit, q query) (*exe
 		return c.newExecutionWithoutDialect(ctx, v, q)
 	}
 
-	session, err := c.open(mailview.WithDialect(ctx, q.Dialect), v, q.Database, q.Consistency)
+	user := sqlUserOf(v)
+	user.MailDialect = q.Dialect
+
+	session, err := c.store.OpenSQL(ctx, user, q.Database, q.Consistency)
 	if err != nil {
 		return nil, err
 	}

@@ -56,7 +56,8 @@ func (c *caller) open(ctx context.Context, name string) (storage.SQLSession, err
 		if !c.choice.Mail {
 			return nil, errNoMail
 		}
-		return c.Store.OpenSQL(mailview.WithDialect(ctx, dialect.PostgreSQL), user, name, storage.ConsistencyLocal)
+		user.MailDialect = dialect.PostgreSQL
+		return c.Store.OpenSQL(ctx, user, name, storage.ConsistencyLocal)
 	}
 
 	unknown := fmt.Errorf("you may read no database %.70q; list_databases has those that the user has chosen", name)

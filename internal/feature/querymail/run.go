@@ -123,9 +123,8 @@ func (s *Service) result(ctx context.Context, in state.Schedule, query storage.T
 		return nil, invalid("%s has no saved query %.100q in %.63q; save it first", owner.Address, in.Name, in.Database)
 	}
 	view, _ := url.ParseQuery(query.View) // the console has encoded it
-	user := storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true}
-	inDialect := mailview.WithDialect(ctx, view.Get(mailview.DialectKey))
-	session, err := s.Store.OpenSQL(inDialect, user, in.Database, storage.ConsistencyLinearizable)
+	user := storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true, MailDialect: view.Get(mailview.DialectKey)}
+	session, err := s.Store.OpenSQL(ctx, user, in.Database, storage.ConsistencyLinearizable)
 	if err != nil {
 		return nil, err
 	}

@@ -26,20 +26,6 @@ const PostgreSQLDatabase = "mail.postgresql"
 // DialectKey names that dialect in the console's URLs and in saved queries.
 const DialectKey = "_dialect"
 
-type dialectKey struct{}
-
-// WithDialect returns a context for opening the database mail in a dialect. An empty name means the
-// default. postgresql needs a user who may read mail.
-func WithDialect(ctx context.Context, name string) context.Context {
-	return context.WithValue(ctx, dialectKey{}, name)
-}
-
-// Dialect returns the name that was given to [WithDialect], or "".
-func Dialect(ctx context.Context) string {
-	name, _ := ctx.Value(dialectKey{}).(string)
-	return name
-}
-
 // Viewer identifies who has sent a statement.
 type Viewer struct {
 	Account  int64 `cbor:"1,keyasint,omitempty"`
@@ -55,7 +41,8 @@ var OfMessages = []string{"mailbox", "message", "recipient", "header", "attachme
 type withoutKey struct{}
 
 // Without returns a context for running SQL that somebody other than the session's user may have
-// written. Such SQL reads no mail.
+// written. Such SQL reads no mail. The mark is no parameter, because it passes through the released
+// interface of sessions.
 func Without(ctx context.Context) context.Context { return context.WithValue(ctx, withoutKey{}, true) }
 
 // In returns v, or nil if ctx comes from [Without]. v may be nil.
