@@ -148,7 +148,9 @@ func (t *transaction) decide(
 	if err != nil {
 		return d, err
 	}
-	d.at = append(found, placed{})[0]
+	if len(found) > 0 {
+		d.at = found[0]
+	}
 	object := Parsed(d.at.Object)
 	mine := t.Organizer(cmp.Or(object, d.object)) == a.Address
 	switch d.method {

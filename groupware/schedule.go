@@ -288,9 +288,13 @@ func (m meeting) updateCopy(to storage.Account, message *itip.Message) (bool, er
 // copyOf returns an account's copy of an event, or a free slot in its calendar for invitations.
 func (t *transaction) copyOf(a storage.Account, event *calendar.Calendar) (placed, error) {
 	found, err := t.copies(t.ctx, a.ID, event.Main().Text("UID"))
-	if err != nil || len(found) > 0 {
-		return append(found, placed{})[0], err
+	if err != nil {
+		return placed{}, err
 	}
+	if len(found) > 0 {
+		return found[0], nil
+	}
+
 	c, err := t.For(a).InvitationCalendar(t.ctx)
 	return newSlot(c), err
 }

@@ -143,7 +143,8 @@ func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 		e.locks[key] = &advisoryLock{release: release}
 	}
 
-	if l := e.locks[key]; !transaction {
+	l := e.locks[key]
+	if !transaction {
 		e.tx.context.Locks[key]++
 	} else if !l.transaction {
 		e.holds++

@@ -63,7 +63,8 @@ func (e *executor) partitionIndex(t *schema.Table, columns []string) (found sche
 	}
 
 	for _, b := range t.Partitioning.Bounds {
-		if _, x := e.uniqueIndex(b.Table, columns); found.Name == "" {
+		_, x := e.uniqueIndex(b.Table, columns)
+		if found.Name == "" {
 			found = x
 		} else if x.Name != "" {
 			return schema.Index{}

@@ -216,7 +216,8 @@ func (n *Node) Status() Status {
 	free, _ := n.log.reserve.available(time.Now())
 
 	latest := time.Duration(0)
-	if last := n.raft.LastContact(); n.raft.State() != hraft.Leader {
+	last := n.raft.LastContact()
+	if n.raft.State() != hraft.Leader {
 		latest = -1
 		if !last.IsZero() {
 			latest = time.Since(last)

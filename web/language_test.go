@@ -45,7 +45,8 @@ func gaps(c, source *i18n.Catalogue) (found []string) {
 	left := maps.Clone(c.Texts)
 	check := func(key, model string, mayOmit bool) {
 		delete(left, key)
-		if got := verbs(c.Texts[key]); c.Texts[key] == "" {
+		got := verbs(c.Texts[key])
+		if c.Texts[key] == "" {
 			found = append(found, key+" is missing")
 		} else if !maps.Equal(got, verbs(model)) && (!mayOmit || len(got) > 0) {
 			found = append(found, key+" has other verbs than "+strconv.Quote(model))

@@ -178,7 +178,8 @@ func TestOneWayToSendTheSecret(t *testing.T) {
 	for _, inHeader := range []bool{true, false} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
-			if _, _, basic := r.BasicAuth(); r.Method == http.MethodGet {
+			_, _, basic := r.BasicAuth()
+			if r.Method == http.MethodGet {
 				fmt.Fprintf(w, `{"issuer":"%s","token_endpoint":"%[1]s"}`, "http://"+r.Host)
 			} else if basic == inHeader {
 				fmt.Fprint(w, `{"error":"invalid_grant"}`)

@@ -42,7 +42,8 @@ func Parse(r io.Reader, maxElements int) (*Element, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		switch inner := open[len(open)-1]; t := token.(type) {
+		inner := open[len(open)-1]
+		switch t := token.(type) {
 		case xml.StartElement:
 			e := &Element{Name: Name(t.Name.Space, t.Name.Local), attrs: t.Attr}
 			if count++; count > maxElements || len(open) > maxDepth || e.Name == "" {
@@ -94,7 +95,13 @@ func (e *Element) All(path ...string) (found []*Element) {
 }
 
 // Find returns the first result of [Element.All], or nil.
-func (e *Element) Find(path ...string) *Element { return append(e.All(path...), nil)[0] }
+func (e *Element) Find(path ...string) *Element {
+	all := e.All(path...)
+	if len(all) == 0 {
+		return nil
+	}
+	return all[0]
+}
 
 // Data returns the element's character data, untrimmed.
 func (e *Element) Data() []byte {

@@ -35,7 +35,10 @@ func (c *Calendar) Main() Event {
 	if master := c.Master(); master.Exists() {
 		return master
 	}
-	return append(c.Events(), Event{})[0]
+	if events := c.Events(); len(events) > 0 {
+		return events[0]
+	}
+	return Event{}
 }
 
 // Events returns the master and the overrides of an object.

@@ -52,18 +52,23 @@ func stepsBetween(now, wanted settingsText, admin string, level int) (steps []St
 			}, "set the address resolution of %s", name)
 		}
 		if d.NoDirectory != old.NoDirectory {
+			state := "on"
+			if d.NoDirectory {
+				state = "off"
+			}
 			step("domain.set", manage.DomainChange{Name: name, Directory: new(!d.NoDirectory)},
-				"turn the directory of %s %s", name, map[bool]string{false: "on", true: "off"}[d.NoDirectory])
+				"turn the directory of %s %s", name, state)
 		}
 		for address, remove := range differences(old.Administrators, d.Administrators) {
+			verb := "administers"
+			if remove {
+				verb = "no longer administers"
+			}
 			step("domain.administrator", manage.AdministratorChange{
 				Domain:  name,
 				Address: address,
 				Remove:  remove,
-			}, "%s %s %s", address, map[bool]string{
-				false: "administers",
-				true:  "no longer administers",
-			}[remove], name)
+			}, "%s %s %s", address, verb, name)
 		}
 	}
 	for address, a := range sorted(wanted.Accounts) {
@@ -76,9 +81,12 @@ func stepsBetween(now, wanted settingsText, admin string, level int) (steps []St
 				"name %s %q", address, a.Name)
 		}
 		if a.Disabled != old.Disabled {
+			verb := "log in"
+			if a.Disabled {
+				verb = "not log in"
+			}
 			step("account.disable", manage.DisableChange{Address: address, Disabled: a.Disabled},
-				"let %s %s", address,
-				map[bool]string{false: "log in", true: "not log in"}[a.Disabled])
+				"let %s %s", address, verb)
 		}
 		if a.QuotaBytes != old.QuotaBytes || a.QuotaMessages != old.QuotaMessages {
 			step("account.quota", manage.QuotaChange{
@@ -201,7 +209,10 @@ func laterSteps(now, wanted settingsText, err *error) (steps []Step) {
 		if old.same(g) {
 			continue
 		}
-		operation := map[bool]string{false: "group.add", true: "group.set"}[there]
+		operation := "group.add"
+		if there {
+			operation = "group.set"
+		}
 		step(operation, map[string]any{
 			"address": address,
 			"name":    g.Name,

@@ -96,7 +96,8 @@ func literal(v any) string {
 	case []byte:
 		return "x'" + hex.EncodeToString(v) + "'"
 	case float64:
-		if s := types.String(v); math.IsInf(v, 0) {
+		s := types.String(v)
+		if math.IsInf(v, 0) {
 			return strings.Replace(s, "Infinity", "9e999", 1)
 		} else if !strings.ContainsAny(s, ".e") {
 			return s + ".0"

@@ -94,7 +94,8 @@ func foldIntervals(a Args) any {
 		if v == nil {
 			continue
 		}
-		if next := list.span(i); how == "sum" || how == "avg" {
+		next := list.span(i)
+		if how == "sum" || how == "avg" {
 			result = result.Plus(next)
 		} else if count == 0 || (how == "max") == (next.Length() > result.Length()) {
 			result = next

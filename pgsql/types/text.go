@@ -156,7 +156,8 @@ func String(v any) string {
 	case int64:
 		return strconv.FormatInt(v, 10)
 	case float64:
-		if size := math.Abs(v); math.IsInf(v, 0) {
+		size := math.Abs(v)
+		if math.IsInf(v, 0) {
 			return strings.TrimPrefix(strconv.FormatFloat(v, 'g', -1, 64), "+") + "inity"
 		} else if size >= 1e-4 && size < 1e15 {
 			return strconv.FormatFloat(v, 'f', -1, 64)

@@ -200,8 +200,11 @@ func (c *catalog) addForeignKey(t *schema.Table, k schema.Constraint, parent *sc
 	}
 	body := "(" + spelled(t, k.Columns) + ") REFERENCES " +
 		namespace.SQL(cmp.Or(parent.Name, k.Parent)) + "(" + spelled(parent, k.ParentColumns) + ")"
-	match := map[bool]string{true: "FULL", false: "NONE"}[k.MatchFull]
+	matchOption := "NONE"
+	matchType := "s"
 	if k.MatchFull {
+		matchOption = "FULL"
+		matchType = "f"
 		body += " MATCH FULL"
 	}
 	if k.OnUpdate != "" {
@@ -212,8 +215,7 @@ func (c *catalog) addForeignKey(t *schema.Table, k schema.Constraint, parent *sc
 	}
 	row := Row{"confrelid": c.oid("class", k.Parent), "confkey": places(parent, k.ParentColumns),
 		"confupdtype": actions[k.OnUpdate], "confdeltype": actions[k.OnDelete],
-		"confmatchtype": map[bool]string{true: "f", false: "s"}[k.MatchFull],
-		"match_option":  match, "update_rule": cmp.Or(k.OnUpdate, "NO ACTION"),
+		"confmatchtype": matchType, "match_option": matchOption, "update_rule": cmp.Or(k.OnUpdate, "NO ACTION"),
 		"delete_rule": cmp.Or(k.OnDelete, "NO ACTION")}
 	for _, x := range slices.Backward(parent.Indexes()) {
 		if x.Unique && slices.EqualFunc(x.Keys, k.ParentColumns, strings.EqualFold) {

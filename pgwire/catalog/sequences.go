@@ -68,9 +68,12 @@ func (c *catalog) addSequence(q schema.Sequence, o schema.SequenceOptions, t *sc
 	oid, kind := c.addClass(q.Name, "S", Row{}), types.Named(o.Type)
 	identity := t != nil && properties(t, t.Column(q.Column)).Identity != ""
 	if t != nil {
+		dependency := "a" // automatic
+		if identity {
+			dependency = "i" // internal
+		}
 		c.add("pg_depend", Row{"classid": classOID, "objid": oid, "refclassid": classOID,
-			"refobjid": c.oid("class", t.Name), "refobjsubid": place(t, q.Column),
-			"deptype": map[bool]string{true: "i", false: "a"}[identity]})
+			"refobjid": c.oid("class", t.Name), "refobjsubid": place(t, q.Column), "deptype": dependency})
 	}
 	c.add("pg_sequence", Row{"seqrelid": oid, "seqtypid": int64(kind.OID), "seqstart": o.Start,
 		"seqincrement": o.Increment, "seqmin": o.Min, "seqmax": o.Max, "seqcache": o.Cache,

@@ -28,7 +28,8 @@ var collations = map[string]int64{"default": 100, "C": 950, "POSIX": 951}
 // collation returns the OID of the named collation, or of the default one of a type. Only
 // postgresql databases list collations.
 func (c *catalog) collation(name string, t types.Type) int64 {
-	if name = cmp.Or(name, "default"); !c.exact || !t.IsText() && !t.Element().IsText() {
+	name = cmp.Or(name, "default")
+	if !c.exact || !t.IsText() && !t.Element().IsText() {
 		return 0
 	} else if collations[name] == 0 {
 		c.addCollation(name, c.oid("collation", name))

@@ -59,7 +59,10 @@ func (s *Store) Outcome(ctx context.Context, account, message int64) (Outcome, e
 func (s *Store) Mail(ctx context.Context, account, message int64) (Mail, error) {
 	found, err := readAll(ctx, s, scanMail,
 		"SELECT * FROM collection_mail WHERE message_id = ? AND account_id = ?", message, account)
-	return append(found, Mail{})[0], err
+	if len(found) == 0 {
+		return Mail{}, err
+	}
+	return found[0], err
 }
 
 // UnappliedMail returns up to 20 recent messages that did not change an account's calendar, newest

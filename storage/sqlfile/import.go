@@ -340,7 +340,10 @@ func insertOf(t sqliteTable, rows int) string {
 	b.WriteString(") VALUES ")
 	n := 0
 	for r := range rows {
-		b.WriteString(map[bool]string{true: "(", false: ", ("}[r == 0])
+		if r > 0 {
+			b.WriteString(", ")
+		}
+		b.WriteString("(")
 		for i, name := range t.names() {
 			if i > 0 {
 				b.WriteString(", ")

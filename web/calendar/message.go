@@ -44,7 +44,13 @@ func (e *editor) proposeMessage(p *page) error {
 	if err != nil {
 		return err
 	}
-	envelope, scheme := c.ParseEnvelope(), map[bool]string{false: "http", true: "https"}[p.TLS != nil]
+
+	scheme := "https"
+	if p.TLS == nil {
+		scheme = "http"
+	}
+
+	envelope := c.ParseEnvelope()
 	e.Form.Title = excerpt(replyPrefixes.ReplaceAllString(message.DecodeHeader(envelope.Subject), ""))
 	e.Form.Notes = fmt.Sprintf("%s\n\n%s://%s/mail/b/%d/%d?m=%d",
 		c.Preview, scheme, p.Host, ref.Mailbox, ref.UID, c.MessageID)

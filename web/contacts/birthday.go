@@ -52,6 +52,9 @@ func trustedBooks(ctx context.Context, u *groupware.User) ([]groupware.Collectio
 
 // path returns the URL of the card's page.
 func (s *summary) path(book int64) string {
-	field := map[bool]string{false: "name", true: "group"}[s.Group]
+	field := "name"
+	if s.Group {
+		field = "group"
+	}
 	return "/contacts?" + url.Values{"in": {strconv.FormatInt(book, 10)}, field: {s.Name}}.Encode()
 }

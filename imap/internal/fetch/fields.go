@@ -75,7 +75,8 @@ func (s *Fetcher) writeFields(it *fetchItem, fields []byte) {
 // HeaderFields reads the fields of a header that HEADER.FIELDS or HEADER.FIELDS.NOT names.
 func HeaderFields(body *storage.Body, at message.Span, section wire.Section) (_ []byte, err error) {
 	var header []byte
-	if size := min(at.Size, maxHeaderRead); at.Offset == 0 {
+	size := min(at.Size, maxHeaderRead)
+	if at.Offset == 0 {
 		header, err = body.Header(size)
 	} else {
 		header = make([]byte, size)

@@ -36,7 +36,8 @@ func urlList(c *command.Call, behind func()) ([]string, error) {
 }
 
 func readMechanism(c *command.Call) {
-	if c.SP(); c.Word() != imapurl.Mechanism {
+	c.SP()
+	if c.Word() != imapurl.Mechanism {
 		c.Fail("INTERNAL is the only mechanism")
 	}
 }

@@ -14,6 +14,9 @@ import (
 
 // The files of a data directory, as patterns for [fs.Glob]. A pattern covers all that is below it.
 // TestEncryptedNodeRevealsNothing finds what is missing here.
+//
+// Features do not declare their files, because a conversion runs on a stopped node, which has no features. A
+// new feature keeps its files below "local", and needs an entry only for those that are scratch.
 var (
 	// scratch lasts only as long as one process, and may have that process's own key.
 	scratch = []string{"local/spool/*", "local/transfer/*", "local/import/upload-*", "local/tier",
@@ -94,13 +97,19 @@ func filesBelow(path string) (files []file, _ error) {
 	case !info.IsDir():
 		return nil, nil
 	}
+
 	entries, err := os.ReadDir(path)
-	for i := 0; err == nil && i < len(entries); i++ {
-		var more []file
-		more, err = filesBelow(filepath.Join(path, entries[i].Name()))
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		more, err := filesBelow(filepath.Join(path, e.Name()))
+		if err != nil {
+			return nil, err
+		}
 		files = append(files, more...)
 	}
-	return files, err
+	return files, nil
 }
 
 // pendingFiles returns the secret files that are not yet as to would write them. It deletes unfinished

@@ -160,7 +160,11 @@ func duplicateTest(c *call) test {
 		lifetime = interval(seconds.number, time.Second)
 	}
 	source, argument := c.oneOf(":header", ":uniqueid")
-	value := append(c.texts(argument), text{source: "message-id"})[0]
+	value := text{source: "message-id"}
+	if given := c.texts(argument); len(given) > 0 {
+		value = given[0]
+	}
+
 	return func(r *run) bool {
 		id := r.expand(value)
 		if source != ":uniqueid" {

@@ -159,7 +159,8 @@ func (x Number) Floor() Number { return x.Neg().Ceil().Neg() }
 
 // rescale drops the digits after places. away decides by them whether to round away from zero.
 func (x Number) rescale(places int, away func(rest, unit *big.Int) bool) Number {
-	if places = max(min(places, maxScale), -maxWhole-1); !x.Finite() {
+	places = max(min(places, maxScale), -maxWhole-1)
+	if !x.Finite() {
 		return x
 	} else if places >= x.scale {
 		return Number{units: x.shifted(places), scale: places}

@@ -127,7 +127,11 @@ func (t *table) addIndex(x *index) {
 	for _, name := range x.Include {
 		words = append(words, t.column(name).Name)
 	}
-	label := map[bool]string{true: "key", false: "idx"}[x.constraint]
+
+	label := "idx"
+	if x.constraint {
+		label = "key"
+	}
 	if x.name == "" {
 		x.name = chooseName(t.Name, strings.Join(words, "_"), label, t.hasRelation)
 	} else if t.hasRelation(x.name) || namespace.IsReserved(x.name) {

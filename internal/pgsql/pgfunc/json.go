@@ -93,7 +93,8 @@ func (d document) element(index int) document {
 func (d document) at(path []any) document {
 	bound(len(path)*len(d), maxWork)
 	for _, step := range path {
-		if index, err := strconv.Atoi(types.String(step)); step == nil {
+		index, err := strconv.Atoi(types.String(step))
+		if step == nil {
 			return ""
 		} else if err == nil && d.is('[') {
 			d = d.element(index)

@@ -106,7 +106,8 @@ func (x *translator) expr(n syntax.Node) value {
 	case *syntax.Call:
 		return x.call(n)
 	case *syntax.Subquery:
-		if columns := x.query(n.Query); n.Keyword == "EXISTS" {
+		columns := x.query(n.Query)
+		if n.Keyword == "EXISTS" {
 			return of(boolean, x.Text(n))
 		} else if len(columns) == 1 && n.Keyword == "" {
 			return value{Type: columns[0].Type, enum: columns[0].enum, sql: x.Text(n)}

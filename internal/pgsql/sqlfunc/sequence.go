@@ -39,8 +39,13 @@ var sequences = map[string]Function{
 
 // SequenceArguments returns the arguments that describe a sequence to its functions.
 func SequenceArguments(q *schema.SequenceOptions) []string {
+	var cycle int64
+	if q.Cycle {
+		cycle = 1
+	}
+
 	var args []string
-	for _, n := range []int64{q.ID, q.Increment, q.Min, q.Max, map[bool]int64{true: 1}[q.Cycle]} {
+	for _, n := range []int64{q.ID, q.Increment, q.Min, q.Max, cycle} {
 		args = append(args, types.String(n))
 	}
 	return args

@@ -48,7 +48,8 @@ func (b *builder) add(lexeme string, positions ...Position) {
 	if len(positions) == 1 && len(known) > 0 && known[len(known)-1] == positions[0] {
 		return
 	}
-	if b.size += 2 * len(positions); len(lexeme) > maxLexeme {
+	b.size += 2 * len(positions)
+	if len(lexeme) > maxLexeme {
 		fail("54000", "word is too long (%d bytes, max %d bytes)", len(lexeme), maxLexeme)
 	} else if b.size >= maxVector {
 		fail("54000", "string is too long for tsvector (max %d bytes)", maxVector-1)
