@@ -4,8 +4,6 @@ import (
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
-
-	"trivet/storage/smallzstd"
 )
 
 // encoders is a pool so that a CPU tends to reuse the same encoder: for a small message, cache
@@ -28,10 +26,6 @@ const ownFrameFrom = 8 << 10
 // may become a separate zstd frame, so that it can be decompressed alone; decoders concatenate
 // frames.
 func compress(plain []byte, header int) []byte {
-	if chunk := smallzstd.Compress(plain); chunk != nil {
-		return chunk
-	}
-
 	e := encoders.Get().(*zstd.Encoder)
 	defer encoders.Put(e)
 

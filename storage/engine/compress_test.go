@@ -3,8 +3,6 @@ package engine
 import (
 	"bytes"
 	"testing"
-
-	"trivet/storage/smallzstd"
 )
 
 // TestHeaderIsReadWithoutTheRest damages what follows the header.
@@ -32,12 +30,5 @@ func TestHeaderIsReadWithoutTheRest(t *testing.T) {
 		if headerFrame(compress(plain, 0)) != nil {
 			t.Error("a chunk of one frame has one for its header")
 		}
-	}
-}
-
-func TestSmallBodiesUseSmallZstd(t *testing.T) {
-	plain := bytes.Repeat([]byte("a line of a usual message\r\n"), 200)
-	if got := compress(plain, 0); !bytes.Equal(got, smallzstd.Compress(plain)) {
-		t.Errorf("%d bytes became a frame of the library's: %x", len(plain), got)
 	}
 }
