@@ -61,26 +61,12 @@ func (b *binder) mustStream(c *change) bool {
 	if c.Verb == "INSERT" {
 		return c.insertsMany && b.readByVolatile(c, func(use *routineUse) bool { return use.token < c.Rows.To })
 	}
-	if c.selectsByKey() || slices.ContainsFunc(c.Set, b.sharesVolatileSubquery) {
+	if c.selectsByKey() {
 		return false
 	}
 
 	isAssigned := func(use *routineUse) bool { return use.token == 0 || within(use.token, c.assignments()) }
 	return b.lateTests(c) != nil || c.computesFirst && (b.readByVolatile(c, isAssigned) || b.readByTriggers(c))
-}
-
-// sharesVolatileSubquery reports whether several columns take their values from one subquery with a volatile
-// call. A streamed change would run that once for each column.
-func (b *binder) sharesVolatileSubquery(a syntax.Assignment) bool {
-	_, isSubquery := a.X.(*syntax.Subquery)
-	if !isSubquery || len(a.Columns) == 1 {
-		return false
-	}
-
-	// A view or a CTE may hide such a call.
-	isInside := func(token int) bool { return within(token, a.X) }
-	isView := func(s scan) bool { return isInside(s.token) && s.table.Kind == "view" }
-	return b.callsIn(a.X) != nil || slices.ContainsFunc(b.accesses.scans, isView) || slices.ContainsFunc(b.accesses.commonScans, isInside)
 }
 
 // lateTests returns the conjuncts of WHERE that must see the rows written so far. In a join there are none,

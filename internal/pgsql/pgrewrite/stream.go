@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
@@ -57,24 +58,47 @@ func replaceAssigned(update string, replace func(value string) string) string {
 	w := syntax.NewWriter(tree)
 
 	for _, a := range tree.Root.(*syntax.Change).Set {
-		var values []string
-		for i := range a.Columns {
-			values = append(values, replace(AssignedValue(w, a, i)))
-		}
-		w.Replace(a.X, "("+strings.Join(values, ", ")+")")
+		w.Replace(a.X, "("+strings.Join(replaceValues(w, a, replace), ", ")+")")
 	}
 	return w.String()
 }
 
-// AssignedValue returns the SQL for column i of an assignment.
-func AssignedValue(w *syntax.Writer, a syntax.Assignment, i int) string {
-	if len(a.Columns) == 1 {
-		return w.Text(a.X)
-	}
-	if row, ok := a.X.(*syntax.Row); ok && len(row.Items) == len(a.Columns) {
-		return w.Text(row.Items[i])
+// replaceValues returns the SQL for each column of an assignment. A subquery for several columns passes
+// through replace as one value, so that it runs once and they all come from one row.
+func replaceValues(w *syntax.Writer, a syntax.Assignment, replace func(value string) string) (values []string) {
+	if !sharesSubquery(a) {
+		for i := range a.Columns {
+			values = append(values, replace(AssignedValue(w, a, i)))
+		}
+		return values
 	}
 
-	names := numbered(len(a.Columns))
-	return fmt.Sprintf("(WITH pg_given(%s) AS %s SELECT %s FROM pg_given)", strings.Join(names, ", "), w.Text(a.X), names[i])
+	row := replace(selectFromSubquery(w, a, sqlfunc.PackSQL(numbered(len(a.Columns)))))
+	for i := range a.Columns {
+		values = append(values, sqlfunc.UnpackSQL(row, i))
+	}
+	return values
+}
+
+// sharesSubquery reports whether several columns take their values from one subquery.
+func sharesSubquery(a syntax.Assignment) bool {
+	row, isRow := a.X.(*syntax.Row)
+	return len(a.Columns) > 1 && (!isRow || len(row.Items) != len(a.Columns))
+}
+
+// selectFromSubquery returns the SQL of a result that is computed from the numbered columns of such a subquery.
+func selectFromSubquery(w *syntax.Writer, a syntax.Assignment, result string) string {
+	names := strings.Join(numbered(len(a.Columns)), ", ")
+	return fmt.Sprintf("(WITH pg_given(%s) AS %s SELECT %s FROM pg_given)", names, w.Text(a.X), result)
+}
+
+// AssignedValue returns the SQL for column i of an assignment.
+func AssignedValue(w *syntax.Writer, a syntax.Assignment, i int) string {
+	switch {
+	case len(a.Columns) == 1:
+		return w.Text(a.X)
+	case sharesSubquery(a):
+		return selectFromSubquery(w, a, numbered(len(a.Columns))[i])
+	}
+	return w.Text(a.X.(*syntax.Row).Items[i])
 }

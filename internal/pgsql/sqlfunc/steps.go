@@ -84,6 +84,10 @@ var steps = map[string]Function{
 		packed, _ := a[0].([]byte)
 		return append(packed, pgsql.Must(cbor.Marshal(a[1:]))...)
 	}},
+	// unpack(packed, index) returns one of the values, or NULL if there are none.
+	"unpack": {"bytea int8 => any", Stable, func(_ Connection, a builtin.Args) any {
+		return builtin.Args(unpack(a[0])).At(max(int(types.Int(a[1])), 0))
+	}},
 }
 
 var unpacker = pgsql.Must(cbor.DecOptions{IntDec: cbor.IntDecConvertSignedOrFail,
@@ -383,7 +387,7 @@ func StepsSQL(steps []Step) string {
 	encoder := json.NewEncoder(&program)
 	encoder.SetEscapeHTML(false)
 	pgsql.Abort(encoder.Encode(steps))
-	return "pg_steps(" + syntax.QuoteText(program.String()) + ", " + packed(params) + ")"
+	return "pg_steps(" + syntax.QuoteText(program.String()) + ", " + packedParameters(params) + ")"
 }
 
 // RunsSteps reports whether sql contains a result of [StepsSQL].
@@ -412,16 +416,24 @@ func numbered(sql string, highest *int) string {
 	return out.String() + sql[done:]
 }
 
-// packed returns the SQL that passes the first count parameters as one argument.
-func packed(count int) string {
+// packedParameters returns the SQL that passes the first count parameters as one argument.
+func packedParameters(count int) string {
+	params := make([]string, count)
+	for i := range params {
+		params[i] = "?" + strconv.Itoa(i+1)
+	}
+	return PackSQL(params)
+}
+
+// PackSQL returns the SQL of one value that holds several exactly.
+func PackSQL(values []string) string {
 	const most = 100 // arguments of one call
 	sql := "x''"
-	for from := 1; from <= count; from += most {
-		args := []string{sql}
-		for n := from; n < from+most && n <= count; n++ {
-			args = append(args, "?"+strconv.Itoa(n))
-		}
-		sql = "pg_pack(" + strings.Join(args, ", ") + ")"
+	for some := range slices.Chunk(values, most) {
+		sql = "pg_pack(" + sql + ", " + strings.Join(some, ", ") + ")"
 	}
 	return sql
 }
+
+// UnpackSQL returns the SQL of value i of a result of [PackSQL].
+func UnpackSQL(packed string, i int) string { return fmt.Sprintf("pg_unpack(%s, %d)", packed, i) }
