@@ -74,6 +74,7 @@ func (s *session) expand(stmt *statement) (*statement, error) {
 		return nil, err
 	}
 
+	args, with := s.argumentsFor(stmt, tree, call)
 	var out strings.Builder
 	end := 0
 	for t := range syntax.Scan(stmt.Text) {
@@ -88,9 +89,45 @@ func (s *session) expand(stmt *statement) (*statement, error) {
 				call.Name.Name)
 		}
 
-		out.WriteString(stmt.Text[end:t.Pos] + "(" + tree.Text(call.Args[i-1]) + ")")
+		out.WriteString(stmt.Text[end:t.Pos] + "(" + args[i-1] + ")")
 		end = t.End()
 	}
 
-	return s.newStatement(out.String() + stmt.Text[end:]), nil
+	text := out.String() + stmt.Text[end:]
+	if with != nil {
+		text = syntax.PrependWith(strings.Join(with, ", "), text)
+	}
+	return s.newStatement(text), nil
+}
+
+var verbsAfterWith = syntax.NewKeywords("SELECT VALUES WITH INSERT UPDATE DELETE MERGE")
+
+// argumentsFor returns the SQL of the arguments of an EXECUTE. In a postgresql database, one that calls a
+// function reads a CTE from with, so that the function runs once and not for each use or row.
+func (s *session) argumentsFor(prepared *statement, tree *syntax.Tree, call *syntax.Call) (args, with []string) {
+	mayShare := s.lexicalDialect() == pgsql.PostgreSQL && verbsAfterWith.Has(prepared.Verb)
+	for i, arg := range call.Args {
+		sql := tree.Text(arg)
+		if mayShare && callsFunction(tree.Tokens[arg.Extent().From:arg.Extent().To]) {
+			name := "pg_argument" + strconv.Itoa(i+1)
+			with = append(with, name+`("?column?") AS MATERIALIZED (SELECT `+sql+")")
+			// ANY would take a bare subquery for its list of rows.
+			sql = `CASE WHEN false THEN NULL ELSE (SELECT "?column?" FROM ` + name + ") END"
+		}
+		args = append(args, sql)
+	}
+	return args, with
+}
+
+var constructors = syntax.NewKeywords("ROW CAST")
+
+// callsFunction reports whether an expression may call a function.
+func callsFunction(tokens []syntax.Token) bool {
+	for i := 1; i < len(tokens); i++ {
+		name := tokens[i-1]
+		if tokens[i].Is("(") && name.Kind != syntax.Symbol && !constructors.Has(name.Text) {
+			return true
+		}
+	}
+	return false
 }

@@ -93,13 +93,15 @@ func (s *scope) mayRepeat() bool { return s != nil && (s.repeats || s.outer.mayR
 // choosePrecautions returns the precautions for a statement that has been bound without any.
 func (b *binder) choosePrecautions() (p precautions) {
 	a := b.accesses
+	p.readsZone = slices.ContainsFunc(a.changes, b.triggerSetsZone)
+
 	computesFirst := func(c *change) bool { return c.computesFirst }
 	if a.calls == nil && (a.changes == nil || a.scans == nil) && !slices.ContainsFunc(a.changes, computesFirst) {
 		return p
 	}
 
 	p = precautions{copied: routine.Tables{}, guarded: routine.Tables{}, kept: routine.Tables{},
-		byChange: map[int]changePrecautions{}, restored: map[int]string{}}
+		byChange: map[int]changePrecautions{}, restored: map[int]string{}, readsZone: p.readsZone}
 	byFunctions := routine.Tables{}
 	for _, use := range a.calls {
 		effects := routine.Of(b.Schema).Effects(use.Routine)

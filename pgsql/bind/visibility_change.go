@@ -256,14 +256,27 @@ func (b *binder) readByTriggers(c *change) bool {
 	})
 }
 
-// writtenByTriggers returns the tables that triggers may write before a change is finished.
-func (b *binder) writtenByTriggers(c *change) routine.Tables {
-	written := routine.Tables{}
+// earlyTriggers returns the footprints of the triggers that fire before a change is finished.
+func (b *binder) earlyTriggers(c *change) (footprints []routine.Footprint) {
 	for _, g := range routine.Triggers(c.table) {
 		fires := g.Fires(c.Verb) || c.Set != nil && g.Fires("UPDATE")
 		if fires && g.Timing != routine.After {
-			maps.Copy(written, g.Routine(b.Schema).Footprint(b.Schema).Writes)
+			footprints = append(footprints, g.Routine(b.Schema).Footprint(b.Schema))
 		}
+	}
+	return footprints
+}
+
+// triggerSetsZone reports whether a trigger may change the time zone before a change is finished.
+func (b *binder) triggerSetsZone(c *change) bool {
+	return slices.ContainsFunc(b.earlyTriggers(c), func(f routine.Footprint) bool { return f.SetsZone })
+}
+
+// writtenByTriggers returns the tables that triggers may write before a change is finished.
+func (b *binder) writtenByTriggers(c *change) routine.Tables {
+	written := routine.Tables{}
+	for _, f := range b.earlyTriggers(c) {
+		maps.Copy(written, f.Writes)
 	}
 	return written
 }

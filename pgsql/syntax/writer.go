@@ -118,8 +118,7 @@ func needsSpace(before []byte, after string) bool {
 	return len(before) > 0 && after != "" && canJoin(before[len(before)-1]) && canJoin(after[0])
 }
 
-// PrependWith returns a statement with further definitions at the beginning of its WITH clause. It
-// omits RECURSIVE, which SQLite does not need.
+// PrependWith returns a statement with further definitions at the beginning of its WITH clause.
 func PrependWith(definitions, sql string) string {
 	rest := ""
 	for t := range Scan(sql) {
@@ -133,5 +132,6 @@ func PrependWith(definitions, sql string) string {
 	if rest == "" {
 		return "WITH " + definitions + " " + sql
 	}
-	return "WITH " + definitions + "," + rest
+	keywords := sql[:len(sql)-len(rest)]
+	return keywords + " " + definitions + "," + rest
 }
