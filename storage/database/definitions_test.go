@@ -82,6 +82,20 @@ func TestDetachedTransactionSeesDefinitions(t *testing.T) {
 	}
 }
 
+func TestTableNamedLikeAShadowTableHasRowids(t *testing.T) {
+	alwaysTakeOver(t)
+	f := newFixture(t, Limits{})
+	a, b := f.session(), f.session()
+	f.must(a, "CREATE TABLE log (n); CREATE VIRTUAL TABLE words USING fts5(body)")
+
+	f.expect("[]", a, "BEGIN", numbers(100)+"INSERT INTO log SELECT i FROM n")
+	f.must(b, "CREATE TABLE words_seen AS SELECT 4")
+	f.expect("[[4]]", a, "SELECT * FROM words_seen")
+	if !f.writer.detached[0].set.Redefined() {
+		t.Error("the transaction has moved, want it to copy the table by its rowids")
+	}
+}
+
 // SQLite runs the actions of foreign keys in the order of their tables' definitions.
 func TestDetachedTransactionKeepsOrderOfActions(t *testing.T) {
 	alwaysTakeOver(t)

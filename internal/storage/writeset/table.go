@@ -72,10 +72,13 @@ func (c *Conn) table(name string) (*table, error) {
 }
 
 // hasRowid is a condition on the table with the given name. It is false for virtual tables and their shadow
-// tables. It avoids pragma_table_list, which compiles every view after a change of the schema.
+// tables. It asks pragma_table_list only about a name that may be one of those, since that compiles every
+// view after a change of the schema.
 func hasRowid(name string) string {
-	return "(SELECT min(rootpage) > 0 FROM sqlite_schema WHERE type = 'table' AND (name = " + name + " COLLATE NOCASE" +
-		" OR rootpage = 0 AND instr(" + name + ", name || '_') = 1))" +
+	const tables = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND "
+	return "CASE WHEN EXISTS (" + tables + "rootpage = 0 AND instr(lower(" + name + "), lower(name)) = 1)" +
+		" THEN EXISTS (SELECT 1 FROM pragma_table_list(" + name + ") WHERE type = 'table')" +
+		" ELSE EXISTS (" + tables + "name = " + name + " COLLATE NOCASE) END" +
 		" AND NOT EXISTS (SELECT 1 FROM pragma_index_info(" + name + "))" + // the key of a table WITHOUT ROWID
 		" AND NOT EXISTS (SELECT 1 FROM pragma_table_xinfo(" + name + ") " +
 		"WHERE lower(name) = '_rowid_')"
