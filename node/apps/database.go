@@ -11,6 +11,7 @@ import (
 	"trivet/internal/app/workers"
 	"trivet/internal/base/lazyregexp"
 	"trivet/node/sites"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -18,7 +19,7 @@ import (
 // are exempt: they are serialised anyway and benefit from batching.
 const maxReaders = 2
 
-var plainWrite = lazyregexp.New(`(?i)^\s*(insert|update|delete|replace)\b`)
+var writeVerbs = syntax.NewKeywords("INSERT UPDATE DELETE REPLACE")
 
 var mentionsDB = lazyregexp.New(`\bDB\b`)
 
@@ -76,7 +77,7 @@ func (e *environment) Query(ctx context.Context, s app.Statement, into *app.Resu
 // withSession calls use with a session for one statement. A read first waits for its turn.
 func (e *environment) withSession(ctx context.Context, s app.Statement, use func(storage.SQLSession) error) error {
 	var consistency storage.Consistency
-	if !plainWrite.MatchString(s.SQL) {
+	if !writeVerbs.Has(syntax.Verb(s.SQL)) {
 		consistency = consistencyOf(s)
 		if err := e.readers.Acquire(ctx, 1); err != nil {
 			return err

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -157,50 +157,52 @@ func (s *script) skipSpace() bool {
 	return false
 }
 
-var (
-	copyFromFile = regexp.MustCompile(`(?is)^COPY\s+(.*?)\s+FROM\s+stdin\b\s*(.*);$`)
-	createsTable = regexp.MustCompile(`(?i)^CREATE\s+(UNLOGGED\s+)?TABLE\b`)
-)
-
 // next runs the next statement.
 func (s *script) next() error {
 	if s.text[0] == '\\' {
 		return s.command(s.takeLine())
 	}
 	statement, _ := syntax.Next(pgsql.PostgreSQL, s.text)
-	sql := statement.Text
-	s.take(len(sql))
-	if value := setsStrings.FindStringSubmatch(sql); value != nil {
-		s.escapes = strings.EqualFold(value[1], "off")
+	s.take(len(statement.Source))
+	if statement.Verb == "SET" && s.setStrings(statement.Tokens()) {
 		return nil
 	}
+
 	if s.escapes {
-		if err := checkBackslashes(sql); err != nil {
+		if err := checkBackslashes(statement.Tokens()); err != nil {
 			return err
 		}
 	}
-	return s.run(statement)
+	return s.run(&statement)
 }
 
-func (s *script) run(statement syntax.Statement) error {
-	sql := statement.Text
+func (s *script) run(statement *syntax.Statement) error {
 	switch statement.Verb {
 	case "BEGIN", "START", "COMMIT", "END": // the whole file is one transaction
 		return nil
 	case "ROLLBACK", "ABORT":
 		return refusedInScript("an import cannot roll back a part of the file")
 	case "COPY":
-		return s.copy(sql)
+		return s.copy(statement)
 	case "INSERT":
-		return s.insert(storage.SQLStatement{SQL: sql})
+		return s.insert(storage.SQLStatement{SQL: statement.Text})
+	case "CREATE", "ALTER":
+		return s.define(statement)
 	}
-	if aboutDatabase.MatchString(sql) {
-		return s.redirect(sql)
+	return s.exec(statement.Text)
+}
+
+// define runs CREATE or ALTER.
+func (s *script) define(statement *syntax.Statement) error {
+	c := syntax.Cursor{Tokens: statement.Tokens()}
+	if c.Peek(1).Is("DATABASE") {
+		return s.redirect(statement)
 	}
-	if createsTable.MatchString(sql) {
+
+	if c.Sees("CREATE", "TABLE") || c.Sees("CREATE", "UNLOGGED", "TABLE") {
 		s.copied.Tables++
 	}
-	return s.exec(sql)
+	return s.exec(statement.Text)
 }
 
 func refusedInScript(problem string) error {
@@ -216,19 +218,23 @@ func (s *script) insert(st storage.SQLStatement) error {
 var errCopyForm = refusedInScript("an import takes only COPY … FROM stdin without options")
 
 // copy runs a COPY statement. It takes the rows that follow even if it fails.
-func (s *script) copy(sql string) error {
-	found := copyFromFile.FindStringSubmatch(sql)
-	if found == nil {
+func (s *script) copy(statement *syntax.Statement) error {
+	tokens := statement.Tokens()
+	from := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("FROM") })
+	c := syntax.Cursor{Tokens: tokens, At: from}
+	if from < 2 || !c.Accept("FROM", "stdin") {
 		return errCopyForm
 	}
-	table, options := found[1], found[2]
+
 	lines, err := s.takeRows()
-	if options != "" {
+	if !c.Done() {
 		return errCopyForm
 	}
 	if err != nil {
 		return err
 	}
+
+	table := statement.Text[tokens[1].Pos:tokens[from-1].End()]
 	return s.copyRows(table, lines)
 }
 

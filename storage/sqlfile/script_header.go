@@ -15,8 +15,6 @@ var (
 	// harmlessCommand matches the commands that protect psql from a hostile dump or an odd name.
 	harmlessCommand = regexp.MustCompile(`^\\((un)?restrict |set ON_ERROR_STOP\b|encoding SQL_ASCII\b)`)
 	connectCommand  = regexp.MustCompile(`^\\c(?:onnect)? +(?:-reuse-previous=on "dbname='(.*)'"|"(.*)"|([^\s;]+))[\s;]*$`)
-	aboutDatabase   = regexp.MustCompile(`(?i)^(CREATE|ALTER)\s+DATABASE\b`)
-	setsStrings     = regexp.MustCompile(`(?i)^SET\s+standard_conforming_strings\s*(?:=|TO)\s*'?(on|off)'?\s*;$`)
 )
 
 var errOtherDatabase = &storage.SQLError{State: "0A000", Message: "an import cannot switch to another database",
@@ -38,8 +36,8 @@ func (s *script) command(line string) error {
 
 // redirect runs CREATE or ALTER DATABASE. The import's database takes the place of the one that a
 // dump made with --create begins with.
-func (s *script) redirect(sql string) error {
-	switch words := syntax.Tokens(sql); {
+func (s *script) redirect(statement *syntax.Statement) error {
+	switch words := statement.Tokens(); {
 	case len(words) > 2 && words[0].Is("CREATE"):
 		if s.database != "" {
 			return errOtherDatabase
@@ -53,7 +51,7 @@ func (s *script) redirect(sql string) error {
 	case len(words) > 3 && words[2].Folded() == s.database && words[3].Is("OWNER"):
 		return nil
 	}
-	return s.exec(sql)
+	return s.exec(statement.Text)
 }
 
 // requireNoTables keeps statements that are meant for a new database away from existing tables.
@@ -71,9 +69,25 @@ func (s *script) warn(message string) error {
 	return s.exec("DO " + syntax.QuoteText("BEGIN RAISE WARNING '%', "+syntax.QuoteText(message)+"; END"))
 }
 
+// setStrings notes a SET of standard_conforming_strings, and reports whether the statement is one.
+func (s *script) setStrings(tokens []syntax.Token) bool {
+	c := syntax.Cursor{Tokens: tokens}
+	if !c.Accept("SET", "standard_conforming_strings") || !c.AcceptAny("=", "TO") || c.At != len(tokens)-1 {
+		return false
+	}
+
+	value := strings.ToLower(c.Peek(0).Value())
+	if value != "on" && value != "off" {
+		return false
+	}
+
+	s.escapes = value == "off"
+	return true
+}
+
 // checkBackslashes refuses a statement whose meaning depends on standard_conforming_strings.
-func checkBackslashes(sql string) error {
-	for t := range syntax.Scan(sql) {
+func checkBackslashes(tokens []syntax.Token) error {
+	for _, t := range tokens {
 		if strings.Contains(t.Text, `\`) && !strings.EqualFold(t.Text[:1], "E") {
 			return &storage.SQLError{State: "0A000",
 				Message: "a backslash outside E'…' is not supported while standard_conforming_strings is off",

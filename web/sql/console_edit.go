@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -23,12 +24,7 @@ const (
 	valuePrefix = "value." // prefix of a new row's form fields
 )
 
-var (
-	plainSelect = regexp.MustCompile(
-		`(?is)^\s*SELECT\s+\*\s+FROM\s+((?:(?:\w+|"[^"]+")\.)?(?:\w+|"[^"]+"))(\s+(WHERE|ORDER|LIMIT)\s.*)?$`)
-	compound    = regexp.MustCompile(`(?i)\b(UNION|GROUP)\b`)
-	numericType = regexp.MustCompile(`(?i)^((BIG|SMALL)?INT(EGER)?|REAL|FLOAT|DOUBLE)\b[^\[]*$`)
-)
+var numericType = regexp.MustCompile(`(?i)^((BIG|SMALL)?INT(EGER)?|REAL|FLOAT|DOUBLE)\b[^\[]*$`)
 
 // editing says which form of the grid is open.
 type editing struct {
@@ -56,13 +52,34 @@ type editor struct {
 	Conflict      bool // the cell's present value is shown too
 }
 
+var (
+	followsWholeTable = anyOf("WHERE ORDER LIMIT")
+	combinesRows      = anyOf("UNION INTERSECT EXCEPT GROUP")
+)
+
+// wholeTable returns the name of the relation whose rows a statement selects unchanged, or "".
+func wholeTable(sql string) string {
+	c := syntax.Cursor{Tokens: syntax.Tokens(sql)}
+	if !c.Accept("SELECT", "*", "FROM") || slices.ContainsFunc(outerTokens(sql), combinesRows) {
+		return ""
+	}
+
+	if c.Peek(1).Is(".") {
+		c.At += 2
+	}
+	if c.Done() || c.Peek(1).Kind != syntax.End && !followsWholeTable(c.Peek(1)) {
+		return ""
+	}
+	return namespace.At(c.Tokens, c.At)
+}
+
 // source returns the table whose rows the statement selects unchanged, or nil.
 func (e *execution) source() *table {
-	found := plainSelect.FindStringSubmatch(e.firstSQL)
-	if found == nil || compound.MatchString(found[2]) {
+	name := wholeTable(e.firstSQL)
+	if name == "" {
 		return nil
 	}
-	if t := e.schema.named(e.schema.path.Stored(namespace.Parse(found[1]))); t != nil && t.Kind == "table" {
+	if t := e.schema.named(e.schema.path.Stored(name)); t != nil && t.Kind == "table" {
 		return t
 	}
 	return nil

@@ -98,3 +98,21 @@ func TestSharedQueriesAndDashboard(t *testing.T) {
 	}
 	ann.lacks(ann.get(dashboard, http.StatusOK), "Prices")
 }
+
+func TestWholeTable(t *testing.T) {
+	for sql, want := range map[string]string{
+		"SELECT * FROM item":                                       "item",
+		"/* all */ select*from/**/Item -- of them":                 "item",
+		`SELECT * FROM "Item" WHERE name = 'union' LIMIT 5`:        "Item",
+		"SELECT * FROM item WHERE id IN (SELECT 1 UNION SELECT 2)": "item",
+		"SELECT * FROM item WHERE true UNION SELECT * FROM maker":  "",
+		"SELECT * FROM item WHERE true GROUP BY maker":             "",
+		"SELECT * FROM item, maker":                                "",
+		"SELECT * FROM (SELECT 1)":                                 "",
+		"SELECT * FROM main.":                                      "",
+	} {
+		if got := wholeTable(sql); got != want {
+			t.Errorf("%s: got %q, want %q", sql, got, want)
+		}
+	}
+}

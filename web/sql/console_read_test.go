@@ -124,6 +124,14 @@ func TestVocabularyAndConnection(t *testing.T) {
 	})
 }
 
+func TestConnectionToMailHasTheConsolesDialect(t *testing.T) {
+	ann := newConsoleFixture(t).as("ann")
+	makePostgreSQL(t, ann.store) // also sets the translator
+
+	ann.has(ann.get("/sql/mail", http.StatusOK), ":6543/mail.postgresql?")
+	ann.has(ann.get("/sql/mail", http.StatusOK, "_dialect", "sqlite"), ":6543/mail?")
+}
+
 func TestTablesOfAnotherSchema(t *testing.T) {
 	ann := newConsoleFixture(t).as("ann")
 	makePostgreSQL(t, ann.store)
