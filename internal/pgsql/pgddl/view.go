@@ -81,7 +81,7 @@ func (m *migration) replaceView(old *schema.Table, source string) {
 // readers returns the views and materialized views that use a column of a relation, or the
 // relation itself if column is "".
 func (m *migration) readers(relation, column string) []*schema.Table {
-	return slices.DeleteFunc(m.mentioningRelation(relation, `"Source"`), func(t *schema.Table) bool {
+	return slices.DeleteFunc(m.mentioningRelation(relation, `Source":`), func(t *schema.Table) bool {
 		return t.Source == "" || t.Name == relation || m.dropping[t.Name] ||
 			!m.bindQuery(t.Source, false, true).uses(relation, column)
 	})
