@@ -135,8 +135,19 @@ func TestColumnsOfOneSubqueryComeFromOneRow(t *testing.T) {
 	ask(t, conn, ownWritesSchema)
 	ask(t, conn, "CREATE VIEW pick AS SELECT g AS x, g AS y FROM generate_series(1, 1000) g ORDER BY random() LIMIT 1")
 
-	ask(t, conn, "UPDATE t SET (n, m) = (SELECT x, y FROM pick) WHERE total() > 0")
-	if got := ask(t, conn, "SELECT count(*) FROM t WHERE n = m"); got != "4" {
-		t.Errorf("%s rows have both values from one row of the view, want 4", got)
+	ask(t, conn, "CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'")
+
+	const trigger = "CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION keep(); "
+	const inline = "SELECT g, g FROM generate_series(1, 1000) g WHERE g > t.id ORDER BY random() LIMIT 1"
+	for _, change := range []string{
+		"UPDATE t SET (n, m) = (SELECT x, y FROM pick) WHERE total() > 0",
+		trigger + "UPDATE t SET (n, m) = (SELECT x, y FROM pick)",
+		"UPDATE t SET (n, m) = (" + inline + ")",
+		"UPDATE t SET (n, m) = (" + inline + ") WHERE id = 2",
+	} {
+		ask(t, conn, change)
+		if got := ask(t, conn, "SELECT count(*) FROM t WHERE n = m"); got != "4" {
+			t.Errorf("%s: %s rows have both values from one row of the subquery, want 4", change, got)
+		}
 	}
 }

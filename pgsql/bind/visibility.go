@@ -96,7 +96,8 @@ func (b *binder) choosePrecautions() (p precautions) {
 	p.readsZone = slices.ContainsFunc(a.changes, b.triggerSetsZone)
 
 	computesFirst := func(c *change) bool { return c.computesFirst }
-	if a.calls == nil && (a.changes == nil || a.scans == nil) && !slices.ContainsFunc(a.changes, computesFirst) {
+	mayStream := slices.ContainsFunc(a.changes, computesFirst) || slices.ContainsFunc(a.changes, b.triggersRepeatSubquery)
+	if a.calls == nil && (a.changes == nil || a.scans == nil) && !mayStream {
 		return p
 	}
 

@@ -56,10 +56,13 @@ func (b *binder) protectChange(p *precautions, c *change, byFunctions routine.Ta
 }
 
 // mustStream reports whether SQLite would call a function or a trigger that reads the changed table before it
-// has written the earlier rows.
+// has written the earlier rows, or would repeat a volatile subquery.
 func (b *binder) mustStream(c *change) bool {
 	if c.Verb == "INSERT" {
 		return c.insertsMany && b.readByVolatile(c, func(use *routineUse) bool { return use.token < c.Rows.To })
+	}
+	if b.triggersRepeatSubquery(c) {
+		return true
 	}
 	if c.selectsByKey() {
 		return false
@@ -67,6 +70,27 @@ func (b *binder) mustStream(c *change) bool {
 
 	isAssigned := func(use *routineUse) bool { return use.token == 0 || within(use.token, c.assignments()) }
 	return b.lateTests(c) != nil || c.computesFirst && (b.readByVolatile(c, isAssigned) || b.readByTriggers(c))
+}
+
+// triggersRepeatSubquery reports whether the columns of an UPDATE could come from different rows of one
+// subquery. Unless the change is streamed, the call of its triggers has a copy of that for each column.
+func (b *binder) triggersRepeatSubquery(c *change) bool {
+	takesRow := func(g *routine.Trigger) bool { return g.Row && g.Timing == routine.Before && g.Fires("UPDATE") }
+	return c.Verb == "UPDATE" && slices.ContainsFunc(c.Set, b.sharesVolatileSubquery) &&
+		slices.ContainsFunc(routine.Triggers(c.table), takesRow)
+}
+
+// sharesVolatileSubquery reports whether several columns take their values from one subquery that may be volatile.
+func (b *binder) sharesVolatileSubquery(a syntax.Assignment) bool {
+	_, isSubquery := a.X.(*syntax.Subquery)
+	if !isSubquery || len(a.Columns) == 1 {
+		return false
+	}
+
+	// A view or a CTE may hide a volatile call.
+	isInside := func(token int) bool { return within(token, a.X) }
+	isView := func(s scan) bool { return isInside(s.token) && s.table.Kind == "view" }
+	return b.callsIn(a.X) != nil || slices.ContainsFunc(b.accesses.scans, isView) || slices.ContainsFunc(b.accesses.commonScans, isInside)
 }
 
 // lateTests returns the conjuncts of WHERE that must see the rows written so far. In a join there are none,
