@@ -30,7 +30,8 @@ func (s *Server) gatewaysOf(client netip.Addr) (gateways, error) {
 	return all, nil
 }
 
-// guard returns the guard for a connection. A trusted relay is not blamed for what it passes on.
+// guard returns the guard for a connection. trusted comes from [Server.gatewaysOf], and is nil unless
+// the client is a trusted relay. Such a relay is not blamed for what it passes on.
 func (s *Server) guard(trusted gateways) Guard {
 	if trusted != nil {
 		return noGuard{}

@@ -331,7 +331,8 @@ func (s *Shell) addFactor(w http.ResponseWriter, r *http.Request, v *Visit, f st
 	return s.showOnce(w, r, v, secretsPage{Title: "security.added", About: "security.added-about", Codes: codes, Back: "/account/security"})
 }
 
-// auditChange records a change to the account's credentials in the journal.
+// auditChange records a change to the account's credentials in the journal. what names the change,
+// such as "factor.add". subject is its detail, such as the factor's name, and may be empty.
 func (s *Shell) auditChange(r *http.Request, v *Visit, what, subject string) {
 	s.store.Note(storage.JournalEntry{Kind: storage.JournalChange, Account: v.Account.ID, Address: v.Account.Address, Remote: remoteIP(r).String(),
 		Service: what, Outcome: "done", Text: subject})

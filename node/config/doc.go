@@ -9,6 +9,7 @@
 // the key to inheritedKeys in node/cluster. For a setting that is replicated to the whole cluster,
 // see package node/manifest instead.
 //
-// limits.go passes limits on to the mail servers, and sql.go to SQL statements and transactions.
-// Limits of SQL connections go into the pgwire.Config in node/sql.go.
+// limits.go passes limits on to the SMTP and IMAP servers, and sql.go to SQL statements and
+// transactions. POP3 and ManageSieve share one mailconn.Config, which node/mail_access.go fills from
+// IMAP's limits. Limits of SQL connections go into the pgwire.Config in node/sql.go.
 package config

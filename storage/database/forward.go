@@ -176,6 +176,7 @@ func holdTime(took time.Duration) time.Duration { return min(max(took+took/2, Ho
 
 // hold takes the write lock on the leader, for a transaction whose last attempt ran for took.
 // FOR UPDATE and BEGIN IMMEDIATE pass [MaxHold] instead. The lock expires after [holdTime].
+// If hold does not get the lock, had is false and release does nothing.
 func (d *Database) hold(ctx context.Context, took time.Duration) (release func(), had bool) {
 	most := holdTime(took)
 	release, asked := d.host.HoldElsewhere(ctx, most)

@@ -18,7 +18,7 @@ type JournalKind uint8
 const (
 	JournalLogin   JournalKind = 1 // somebody logged in, or tried to
 	JournalRefusal JournalKind = 2 // a message or a recipient was refused
-	JournalChange  JournalKind = 3 // an operator or administrator changed something
+	JournalChange  JournalKind = 3 // an audit entry, such as a change by an operator or a user
 	lastJournal                = JournalChange
 )
 
