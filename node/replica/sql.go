@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"runtime"
 	"time"
 
 	"trivet/storage"
@@ -45,20 +46,33 @@ func (r *Replica) AskSQL(
 func (r *Replica) serveSQL(w http.ResponseWriter, request *http.Request) {
 	r.servingSQL.Add(1)
 	defer r.servingSQL.Add(-1)
+
+	growStack()
+
 	body, err := io.ReadAll(http.MaxBytesReader(w, request.Body, storage.MaxSQLAsked))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	answer, err := r.Store.ServeSQL(context.WithoutCancel(request.Context()),
-		request.URL.Path, body)
+
+	answer, err := r.Store.ServeSQL(context.WithoutCancel(request.Context()), request.URL.Path, body)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
+
 	applied := r.Raft.Announce(request.Context(), w.Header())
 	// On error, the requester sees a short body.
 	_, _ = w.Write(append(binary.BigEndian.AppendUint64(nil, applied), answer...))
+}
+
+// growStack makes the calling goroutine's stack large enough for SQLite. Each request starts on a small stack,
+// which the runtime would otherwise double several times, and adjust every frame of the deep call each time.
+//
+//go:noinline
+func growStack() {
+	var frame [16 << 10]byte
+	runtime.KeepAlive(&frame)
 }
 
 // finishSQL waits for the statements that other nodes have forwarded to this node, because their
