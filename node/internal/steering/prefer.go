@@ -87,7 +87,7 @@ func (p part) preference(ctx context.Context) (out failover.Preference, err erro
 	}
 	erasures, err := p.Store.Erasures.List(ctx)
 
-	out.Obstacle = obstacle(find(members, out.Preferred), members, erasures)
+	out.Obstacle = obstacle(find(members, out.Preferred), members, erasures, uint64(p.Settings.DiskReserve))
 	return out, err
 }
 
@@ -101,8 +101,9 @@ func find(members []raft.Member, id string) raft.Member {
 	return raft.Member{}
 }
 
-// obstacle returns why a member should not get the leadership now, or "".
-func obstacle(m raft.Member, members []raft.Member, erasures []storage.Erasure) string {
+// obstacle returns why a member should not get the leadership now, or "". A leader steps down when its
+// free space reaches the reserve, so a successor needs twice that.
+func obstacle(m raft.Member, members []raft.Member, erasures []storage.Erasure, reserve uint64) string {
 	unreachable := func(id string) bool { return find(members, id).Ready }
 	older := func(other raft.Member) bool { return other.Ready && other.Level < m.Level }
 	awaited := func(e storage.Erasure) bool { return e.AwaitsScrub() && !slices.Contains(e.Nodes, m.ID) }
@@ -116,6 +117,8 @@ func obstacle(m raft.Member, members []raft.Member, erasures []storage.Erasure) 
 		return "it is catching up"
 	case m.Full:
 		return "its disk is full"
+	case m.FreeBytes < 2*reserve:
+		return "its disk is nearly full"
 	case slices.ContainsFunc(strings.Fields(m.Unreachable), unreachable):
 		return "it cannot connect to all other nodes"
 	case slices.ContainsFunc(members, older): // it could not send them its state

@@ -17,13 +17,14 @@ func TestObstacle(t *testing.T) {
 		"catching":     func(m *raft.Member) { m.Role = raft.RoleLearner },
 		"catching up":  func(m *raft.Member) { m.LagTime = time.Minute },
 		"full":         func(m *raft.Member) { m.Full = true },
+		"nearly full":  func(m *raft.Member) { m.FreeBytes = 199 },
 		"connect":      func(m *raft.Member) { m.Unreachable = "dead leader" },
 		"earlier":      func(m *raft.Member) { m.Level++ },
 	} {
-		m := raft.Member{ID: "preferred", Role: raft.RoleVoter, Ready: true, Level: 16}
+		m := raft.Member{ID: "preferred", Role: raft.RoleVoter, Ready: true, Level: 16, FreeBytes: 200}
 		change(&m)
 
-		if got := obstacle(m, others, nil); !strings.Contains(got, want) || (got == "") != (want == "") {
+		if got := obstacle(m, others, nil, 100); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("the obstacle of %+v is %q, want %q", m, got, want)
 		}
 	}
