@@ -238,6 +238,10 @@ func (s *session) sqlUser() storage.SQLUser {
 
 // openSQL opens a session of storage on the client's database.
 func (s *session) openSQL(consistency storage.Consistency) (storage.SQLSession, error) {
+	if s.confined { // sqlUser lacks the confinement
+		return nil, effectError("set_config")
+	}
+
 	user := s.sqlUser()
 	user.MailDialect = s.settings[mailview.DialectSetting]
 	return s.server.cfg.Databases.OpenSQL(s.server.ctx, user, s.database, consistency)
