@@ -224,6 +224,10 @@ func (stmt *statement) fit(
 	for i := range min(len(args), len(stmt.Params)) {
 		now, described := &stmt.Params[i], &stmt.params[i]
 		retyped := now.Known() && (now.OID != described.OID || now.Descriptor() != described.Descriptor())
+		if retyped && stmt.mayLag && mayLoseText(*described, *now) {
+			return fitted, errParameterRetyped
+		}
+
 		if retyped {
 			fitted[i], err = types.Assign(args[i], described.In(zone), now.In(zone))
 		} else if now.Sized {

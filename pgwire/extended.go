@@ -77,10 +77,9 @@ func (s *session) prepare(ctx context.Context, name string, stmt *statement) (er
 		return err
 	}
 	if !stmt.isCommand() {
-		if err := s.executorFor(ctx).prepare(stmt); err != nil {
+		if err := s.executorFor(ctx).prepareAs(name, stmt); err != nil {
 			return err
 		}
-		stmt.narrow(name != "")
 	}
 
 	s.statements[name] = stmt

@@ -34,16 +34,20 @@ type lookahead struct {
 
 var travellingVerbs = syntax.NewKeywords("INSERT UPDATE DELETE SELECT WITH")
 
+// follows reports whether another node is the leader.
+func (srv *Server) follows() bool { return srv.cfg.Follows != nil && srv.cfg.Follows() }
+
 // startLookahead reports whether stmt is about to go to another node, and others may go with it.
 // It may translate stmt. If it reports true, it has begun a lookahead, and the caller must call
 // [executor.finishLookahead].
 func (e *executor) startLookahead(stmt *statement) bool {
 	s := e.session
-	follows := s.server.cfg.Follows
 	switch {
 	case s.ahead.schema != nil: // stmt has gone with an earlier one
 		return false
-	case !writeVerbs.Has(stmt.Verb) && !e.history.final, follows == nil, !follows():
+	case !writeVerbs.Has(stmt.Verb) && !e.history.final, !s.server.follows():
+		return false
+	case storage.Consistency(s.settings["trivet.consistency"]) == storage.ConsistencyLinearizable:
 		return false
 	case !s.server.hasLevel(lookaheadLevel), !s.databaseIsPostgreSQL(), s.sql.Status() != database.TxOpen:
 		return false
@@ -194,10 +198,9 @@ func (p pipeline) parse(m *pgproto3.Parse) bool {
 	}
 
 	stmt, err := s.statementOf(p.e.ctx, m)
-	if err != nil || !stmt.mayTravel() || p.e.prepare(stmt) != nil {
+	if err != nil || !stmt.mayTravel() || p.e.prepareAs(m.Name, stmt) != nil {
 		return false
 	}
-	stmt.narrow(m.Name != "")
 
 	p.statements[m.Name] = stmt
 	s.ahead.statements = append(s.ahead.statements, stmt)

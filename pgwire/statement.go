@@ -44,6 +44,7 @@ type statement struct {
 	shape    []bind.Column // column types from the schema alone
 	columns  []bind.Column
 	guessed  bool // Describe of a portal, with its parameters, may know the columns better
+	mayLag   bool // a follower has inferred params from its own copy of the schema, without catching up
 }
 
 // lexicalDialect returns the dialect by which the client's text is scanned. A connection to a sqlite

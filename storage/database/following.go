@@ -77,6 +77,7 @@ func (d *Database) serveSteps(ctx context.Context, j Job) Answer {
 	first := d.serveStep(ctx, j)
 
 	last := first
+	lastBegan := began
 	var bytes int64
 	for _, in := range j.Step.Following {
 		if !last.letsNextRun() {
@@ -87,7 +88,8 @@ func (d *Database) serveSteps(ctx context.Context, j Job) Answer {
 			break
 		}
 
-		j.advance(last.Step.Outcome, in)
+		j.advance(last.Step.Outcome, time.Since(lastBegan), in)
+		lastBegan = time.Now()
 		last = d.serveStep(ctx, j)
 		first.Step.Following = append(first.Step.Following, last)
 	}
@@ -106,8 +108,12 @@ func (a Answer) letsNextRun() bool {
 }
 
 // advance turns the job of a finished step into the one that its session would send for the next statement.
-func (j *Job) advance(done Outcome, next Statement) {
+// That statement's time advances by took, so it stays on the clock of the session's node.
+func (j *Job) advance(done Outcome, took time.Duration, next Statement) {
 	next.Context = j.Statements[0].Context.Clone()
+	if next.Context != nil {
+		next.Context.Received += took.Microseconds()
+	}
 	if next.Context != nil && done.Report != nil {
 		if next.Context.Drawn == nil {
 			next.Context.Drawn = map[int64]int64{}

@@ -67,9 +67,11 @@ var pipelineCases = map[string][][]string{
 		addRow, "UPDATE piped SET parent = lastval()"}},
 	"setting": {{addRow, "INSERT INTO piped (s) VALUES (set_config('timezone', 'Asia/Tokyo', true))",
 		"INSERT INTO piped (at) VALUES ('2026-01-01 12:00')", "INSERT INTO piped (at) VALUES ($1) | 2026-01-01 12:00"}},
-	"DDL":          {{addRow, addRow, "ALTER TABLE piped ADD extra int DEFAULT 3", addRow, "SELECT * FROM piped ORDER BY id"}},
-	"savepoint":    {{"BEGIN", addRow, addRow, "SAVEPOINT a", addOne, addOne, addRow}, {addRow}, {"ROLLBACK TO a", addOne, addRow, "COMMIT"}},
-	"two commits":  {{"BEGIN", addRow, addOne, "COMMIT", addRow, addOne}},
+	"DDL":         {{addRow, addRow, "ALTER TABLE piped ADD extra int DEFAULT 3", addRow, "SELECT * FROM piped ORDER BY id"}},
+	"savepoint":   {{"BEGIN", addRow, addRow, "SAVEPOINT a", addOne, addOne, addRow}, {addRow}, {"ROLLBACK TO a", addOne, addRow, "COMMIT"}},
+	"two commits": {{"BEGIN", addRow, addOne, "COMMIT", addRow, addOne}},
+	"statement times": {append(slices.Repeat([]string{"INSERT INTO piped (at) VALUES (statement_timestamp())"}, 3),
+		"SELECT count(DISTINCT at) FROM piped", "DELETE FROM piped")},
 	"rollback":     {{"BEGIN", addRow, addRow}, {addRow, addRow, "ROLLBACK"}},
 	"serializable": {{"BEGIN ISOLATION LEVEL SERIALIZABLE", addRow, countAll, addRow, addOne, "COMMIT"}},
 	"read only":    {{"BEGIN READ ONLY", addRow, addRow}, {"ROLLBACK"}},
@@ -165,5 +167,62 @@ func TestPrepareAfterChangeAtLeader(t *testing.T) {
 		if got := leader.value("SELECT code FROM agent"); got != "007" {
 			t.Errorf("%s: stored %q (%s), want 007", insert, got, result)
 		}
+	}
+}
+
+// A session that knows a table has no reason to catch up. It must still not read a parameter with the old type.
+func TestPrepareAfterChangeOfKnownTable(t *testing.T) {
+	t.Parallel()
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}, RoundTrip: 10 * time.Millisecond})
+	createDatabaseIn(c, "postgresql", "app")
+	c.HandOver(c.Nodes[0])
+	leader := openSession(c.Nodes[0], "app")
+
+	for _, test := range []struct{ name, from, to, value, want string }{
+		{"", "int", "text", "007", "007"},
+		{"named", "int", "text", "007", "007"},
+		{"", "timestamp", "timestamptz", "2026-01-01 12:00+02", "2026-01-01 10:00:00+00"},
+		{"", "int", "bigint", "007", "7"},
+	} {
+		leader.value("DROP TABLE IF EXISTS agent; CREATE TABLE agent (code " + test.from + ")")
+		follower := openSession(c.Nodes[1], "app")
+		follower.value("SELECT count(*) FROM agent")
+		insert := func() error {
+			if _, err := follower.Prepare(t.Context(), test.name, "INSERT INTO agent VALUES ($1)", nil); err != nil {
+				return err
+			}
+			return follower.ExecPrepared(t.Context(), test.name, [][]byte{[]byte(test.value)}, nil, nil).Read().Err
+		}
+
+		leader.value("ALTER TABLE agent ALTER code TYPE " + test.to)
+		err := insert()
+		mayRefuse := test.name == "" && test.to != "bigint"
+		if refusal, ok := errors.AsType[*pgconn.PgError](err); ok && refusal.Code == "40001" && mayRefuse {
+			err = insert()
+		}
+
+		if got := leader.value("SELECT code FROM agent"); got != test.want || err != nil {
+			t.Errorf("%+v: stored %q, with the error %v", test, got, err)
+		}
+	}
+}
+
+// A linearizable session sends its statements one by one, so preparing the later ones early would be wasted.
+func TestLinearizablePipelineCostsLinearCalls(t *testing.T) {
+	t.Parallel()
+	const statements = 30
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}})
+	createDatabaseIn(c, "postgresql", "app")
+	c.HandOver(c.Nodes[0])
+	follower := openSession(c.Nodes[1], "app")
+	follower.value("SET trivet.consistency = linearizable")
+	follower.value("BEGIN; CREATE TABLE piped (n int)")
+
+	before := c.Nodes[1].Metric("trivet_raft_leader_calls_total")
+	result := outcomes(sendBatch(t.Context(), follower.PgConn, slices.Repeat([]string{addN + "1"}, statements)))
+	calls := c.Nodes[1].Metric("trivet_raft_leader_calls_total") - before
+
+	if want := strings.Repeat("INSERT 0 1 []; ", statements) + "<nil>"; result != want || calls > 6*statements {
+		t.Errorf("got %s after %d calls, want %d inserts after at most %d", result, calls, statements, 6*statements)
 	}
 }
