@@ -73,6 +73,9 @@ func (ex *exporting) run(ctx context.Context) error {
 	var names []string
 	for _, given := range ex.only {
 		name, _ := storage.CanonicalMailbox(given) // an invalid name is not found
+		if all.ids[name] == "" && strings.EqualFold(name, "Spam") { // as many mail programs show it
+			name = all.uses[storage.UseJunk]
+		}
 		if all.ids[name] == "" {
 			return &storage.Error{Op: "export " + given, Kind: storage.KindNotFound, Hint: "there is no such mailbox"}
 		}

@@ -57,24 +57,38 @@ func readMail(ctx context.Context, e *excerpt, a storage.Account, live []storage
 
 // keepFolder drops all but the folder that has or had a name, and its subfolders.
 func (s *stateMail) keepFolder(name string) error {
-	if name = norm.NFC.String(strings.TrimSuffix(name, storage.Delimiter)); strings.EqualFold(name, storage.Inbox) {
+	name = norm.NFC.String(strings.TrimSuffix(name, storage.Delimiter))
+	if strings.EqualFold(name, storage.Inbox) {
 		name = storage.Inbox
 	}
+
+	kept := s.subtree(name)
+	junk, hasJunk := find(s.folders, func(f *folder) bool { return f.SpecialUse == storage.UseJunk })
+	if len(kept) == 0 && hasJunk && strings.EqualFold(name, "Spam") { // as many mail programs show it
+		kept = s.subtree(junk.Name)
+	}
+	if len(kept) == 0 {
+		return notInBackup(fmt.Sprintf("folder %q", name))
+	}
+
+	s.folders = kept
+	return nil
+}
+
+// subtree returns the folder that has or had a name, and its subfolders.
+func (s *stateMail) subtree(name string) []*folder {
 	roots := []string{name}
 	for _, f := range s.folders {
 		if f.today == name {
 			roots = append(roots, f.Name)
 		}
 	}
-	s.folders = slices.DeleteFunc(s.folders, func(f *folder) bool {
+
+	return slices.DeleteFunc(slices.Clone(s.folders), func(f *folder) bool {
 		return !slices.ContainsFunc(roots, func(root string) bool {
 			return strings.HasPrefix(f.Name+storage.Delimiter, root+storage.Delimiter)
 		})
 	})
-	if len(s.folders) == 0 {
-		return notInBackup(fmt.Sprintf("folder %q", name))
-	}
-	return nil
 }
 
 func (s *stateMail) size() (bytes int64) {

@@ -49,6 +49,29 @@ func TestRestoreMissing(t *testing.T) {
 	n.Subjects(ann, all+" Z/Work/Tax:tax")
 }
 
+func TestSpamNamesJunkUnlessAFolderHasThatName(t *testing.T) {
+	t.Parallel()
+	const ann = "ann@a.example"
+	n := harness.NewOffice(t, ann)
+	imap := func(commands ...string) { n.Has(n.IMAP(ann, password, commands...), "! NO ", "! BAD ") }
+	restoreAndExport := func(into, wantExported string) {
+		backup := t.TempDir()
+		n.BackUp(backup)
+		n.Run("restore " + backup + " --account " + ann + " --folder Spam --into " + into)
+		n.Run("export mbox "+t.TempDir()+"/out --account "+ann+" --mailbox Spam", `"mailbox":"`+wantExported+`"`)
+	}
+	n.Mail(harness.Stranger, "prize", ann)
+	n.Mail(harness.Stranger, "recipe", ann)
+
+	imap("SELECT INBOX", "UID MOVE 1 Junk")
+	restoreAndExport("A", "Junk")
+	n.Subjects(ann, "A/Junk:prize INBOX:recipe Junk:prize")
+
+	imap("CREATE Spam", "SELECT INBOX", "UID MOVE 2 Spam")
+	restoreAndExport("B", "Spam")
+	n.Subjects(ann, "A/Junk:prize B/Spam:recipe Junk:prize Spam:recipe")
+}
+
 func TestRestoreByIdentity(t *testing.T) {
 	t.Parallel()
 	const ann, anna, bob = "ann@a.example", "anna@a.example", "bob@a.example"

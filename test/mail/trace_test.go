@@ -184,14 +184,14 @@ func (c traceCluster) refusals() {
 
 func (c traceCluster) spam() {
 	c.offer("boss@wary.example", "doubtful", "", "ann@a.example")
-	c.says("ann", "doubtful", "Delivered to ann@a.example, in Spam.", "(DMARC)")
+	c.says("ann", "doubtful", "Delivered to ann@a.example, in Junk.", "(DMARC)")
 	c.Run("spam settings --local none")
 	c.offer("a@shop.example", "early", "", "ann@a.example")
 	c.says("ann", "early", "Greylisted for ann@a.example.", "most servers retry")
 	c.Run("spam settings --greylist off")
 	c.Run("spam policy ann@a.example --junk 0.5")
 	c.offer("a@shop.example", "unwanted", "", "ann@a.example")
-	c.says("ann", "unwanted", "in Spam. The filter classified it as spam. Reasons: ", "filter learns")
+	c.says("ann", "unwanted", "in Junk. The filter classified it as spam. Reasons: ", "filter learns")
 	c.Run("spam policy ann@a.example --junk 0.5 --reject 0.5")
 	c.offer("a@shop.example", "worse", "", "ann@a.example")
 	c.says("ann", "worse", "Refused for ann@a.example. The filter classified it as spam. Reasons: ")

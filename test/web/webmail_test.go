@@ -86,10 +86,10 @@ func TestBrowserMail(t *testing.T) {
 	b.Until(`document.activeElement.closest(".mail.at")?.textContent.includes("Snow forecast")`) // the next message took its place
 	b.Until(`!location.search`)                                                                  // loaded again, the page does not tell it again
 	n.Wait("junk", func() bool { return n.MailboxSize("admin", "Junk") == 2 })
-	b.Follow("Spam")
+	b.Follow("Junk")
 	b.Text("You have won")
 	b.Follow("You have won")
-	b.Text("This is in the spam folder.")
+	b.Text("This message is in Junk.")
 	b.Shots("mail-spam")
 	b.Do("say that it is no spam", chromedp.Click(`.reading button[value=notjunk]`))
 	b.Text("1 moved to the inbox")

@@ -95,7 +95,7 @@ func newName(written string) (string, error) {
 	return mailbox.CanonicalMailbox(written)
 }
 
-// usualNames gives the special use that a name commonly stands for. The webmail shows Junk as "Spam".
+// usualNames gives the special use that a name commonly stands for.
 var usualNames = map[string]mailbox.SpecialUse{
 	"archive": mailbox.UseArchive, "drafts": mailbox.UseDrafts, "junk": mailbox.UseJunk,
 	"spam": mailbox.UseJunk, "sent": mailbox.UseSent, "trash": mailbox.UseTrash,
