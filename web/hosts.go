@@ -16,7 +16,7 @@ type Hosts interface {
 }
 
 // byHost routes a request to its site, to all of the node's handlers, or to the handlers other than
-// pages.
+// pages. It answers a request for a site with 503 if the pool of connections for sites is full.
 func byHost(hosts Hosts, all, pageless http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch site, pages := hosts.Route(r); {

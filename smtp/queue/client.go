@@ -191,7 +191,7 @@ func (c *client) write(line string) error {
 	return nil
 }
 
-// command sends one line and waits for its reply.
+// command sends one line and waits at most d for its reply. A negative reply is not an error.
 func (c *client) command(d time.Duration, line string) (reply, error) {
 	if err := c.write(line); err != nil {
 		return reply{}, err

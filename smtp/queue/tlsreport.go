@@ -51,7 +51,8 @@ func (rp *reporter) reportTLS(ctx context.Context) {
 	}
 }
 
-// sendTLSReports reports the days before today.
+// sendTLSReports reports the days before today, a result of [dayOf], to at most maxReportDomains domains.
+// Unless destructive work is held, it then deletes results older than keepTLSDays, even unreported ones.
 func (rp *reporter) sendTLSReports(ctx context.Context, today int64) {
 	domains, err := rp.cfg.Store.TLSDomains(ctx, today, maxReportDomains)
 	if err != nil {
