@@ -11,7 +11,6 @@ import (
 	"trivet/hosting/sitelog"
 	"trivet/internal/app/d1"
 	"trivet/internal/app/workers"
-	"trivet/internal/base/lazyregexp"
 	"trivet/internal/pgsql/dialect"
 	"trivet/node/sites"
 	"trivet/pgsql"
@@ -118,12 +117,10 @@ func (d d1Database) execute(
 	return d.batch(ctx, session, statements, into)
 }
 
-var foreignKeysOff = lazyregexp.New(`(?i)^\s*PRAGMA\s+foreign_keys\s*=\s*(off|false|no|0)\b`)
-
 // keepForeignKeys disarms a pragma that no statement of its transaction follows. D1 ignores it, and
 // the database would refuse it.
 func (d d1Database) keepForeignKeys(last *storage.SQLStatement) {
-	if foreignKeysOff.MatchString(last.SQL) {
+	if syntax.Verb(last.SQL) == "PRAGMA" && dialect.TurnsForeignKeysOff(last.SQL) {
 		last.SQL = "PRAGMA foreign_keys = ON"
 		d.log(sitelog.Warn, "PRAGMA foreign_keys = OFF has no effect beyond its batch")
 	}

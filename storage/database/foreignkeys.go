@@ -9,6 +9,8 @@ import (
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
+
+	"trivet/internal/pgsql/dialect"
 )
 
 // SQLite ignores PRAGMA foreign_keys within a transaction, and never checks rows written while it
@@ -40,19 +42,15 @@ type foreignKeys struct {
 	unchecked bool // something was written that SQLite has not checked
 }
 
-var (
-	errPragmaAlone = fail(StateDenied,
-		"send it in one request, batch or transaction with the statements that need it",
-		"this PRAGMA lasts for one transaction, so it would have no effect here")
-	turnsKeysOff = regexp.MustCompile(`(?i)\bforeign_keys\s*[=(]\s*['"]?(off|no|false|0)\b`)
-)
+var errPragmaAlone = fail(StateDenied,
+	"send it in one request, batch or transaction with the statements that need it",
+	"this PRAGMA lasts for one transaction, so it would have no effect here")
 
 // PrepareRebuild reports whether statements turn foreign keys off, so that they must run as one
 // transaction. If so, it blanks their BEGIN and COMMIT, which that transaction replaces.
 func PrepareRebuild(statements []Statement) bool {
-	if !slices.ContainsFunc(statements, func(in Statement) bool {
-		return in.verb() == "PRAGMA" && turnsKeysOff.MatchString(in.SQL)
-	}) {
+	turnsKeysOff := func(in Statement) bool { return in.verb() == "PRAGMA" && dialect.TurnsForeignKeysOff(in.SQL) }
+	if !slices.ContainsFunc(statements, turnsKeysOff) {
 		return false
 	}
 

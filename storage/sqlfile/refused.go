@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,12 +42,6 @@ type refusal struct {
 	problem  string
 }
 
-var (
-	ignoreClause  = regexp.MustCompile(`(?i)\bON\s+CONFLICT\s+IGNORE\b`)
-	replaceClause = regexp.MustCompile(`(?i)\bON\s+CONFLICT\s+REPLACE\b`)
-	dropClause    = regexp.MustCompile(`(?i)\bRAISE\s*\(\s*IGNORE\b|\bNULL\s+ON\s+CONFLICT\s+IGNORE\b`)
-)
-
 // expectRefusals sets in.refusals if the table of a CSV file may leave out rows and go on.
 func (in *Import) expectRefusals() error {
 	if !in.append {
@@ -58,10 +51,11 @@ func (in *Import) expectRefusals() error {
 	table, isView := quoteText(in.file.Table)+" COLLATE NOCASE", false
 	err := in.peer.ask(in.ctx, "SELECT type, sql FROM sqlite_schema WHERE tbl_name = "+table,
 		func(row []string) {
+			d := definitionOf(row[1])
 			isView = isView || row[0] == "view"
-			r.ignores = r.ignores || ignoreClause.MatchString(row[1])
-			r.replaces = r.replaces || replaceClause.MatchString(row[1])
-			r.drops = r.drops || dropClause.MatchString(row[1]) ||
+			r.ignores = r.ignores || d.has("ON", "CONFLICT", "IGNORE")
+			r.replaces = r.replaces || d.has("ON", "CONFLICT", "REPLACE")
+			r.drops = r.drops || d.has("RAISE", "(", "IGNORE") || d.has("NULL", "ON", "CONFLICT", "IGNORE") ||
 				in.translates() && row[0] == "trigger" // its function may return NULL
 		})
 	r.drops = r.drops && !isView // SQLite does not count the rows that a view takes

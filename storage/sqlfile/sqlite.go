@@ -382,20 +382,13 @@ type sqliteTable struct {
 	notNull      map[string]bool   // columns that get an empty text for NULL
 }
 
-// Kinds of FTS5 tables, by the statements that create them.
-var (
-	fullText        = regexp.MustCompile(`(?is)^CREATE VIRTUAL TABLE .*\bUSING\s+fts5\s*\(`)
-	vocabulary      = regexp.MustCompile(`(?is)^CREATE VIRTUAL TABLE .*\bUSING\s+fts5vocab\s*\(`)
-	contentlessText = regexp.MustCompile(`(?i)\bcontent\s*=\s*(''|"")?\s*[,)]`)
-)
-
 // contentless reports whether the table is a full-text index whose texts cannot be read.
-func (t sqliteTable) contentless() bool {
-	return fullText.MatchString(t.create) && contentlessText.MatchString(t.create)
-}
+func (t sqliteTable) contentless() bool { return definitionOf(t.create).isContentless() }
 
 // hasRows reports whether there are rows to copy. Those of a vocabulary are computed from another table.
-func (t sqliteTable) hasRows() bool { return !t.contentless() && !vocabulary.MatchString(t.create) }
+func (t sqliteTable) hasRows() bool {
+	return !t.contentless() && !definitionOf(t.create).uses("fts5vocab")
+}
 
 // packedVector is a column of sqlite-vec whose vectors are not of floats.
 var packedVector = regexp.MustCompile(`(?i)(\w+)\s+(int8|i8|bit)\s*\[`)
@@ -403,7 +396,7 @@ var packedVector = regexp.MustCompile(`(?i)(\w+)\s+(int8|i8|bit)\s*\[`)
 // vectorsOf returns the sqlite-vec constructors for the columns of a CREATE statement.
 func vectorsOf(create string) map[string]string {
 	found := map[string]string{}
-	if !strings.Contains(strings.ToLower(create), "vec0") {
+	if !definitionOf(create).uses("vec0") {
 		return found
 	}
 	for _, column := range packedVector.FindAllStringSubmatch(create, -1) {
@@ -534,7 +527,7 @@ func (s *sqliteSchema) readTail(ask asker) error {
 		}
 	})
 	for _, t := range s.tables {
-		if err == nil && fullText.MatchString(t.create) {
+		if err == nil && definitionOf(t.create).uses("fts5") {
 			err = ask("SELECT quote(k), quote(v) FROM "+syntax.QuoteName(t.name+"_config")+" WHERE k <> 'version'", func(row []string) {
 				s.tail = append(s.tail, fmt.Sprintf("INSERT INTO %[1]s (%[1]s, rank) VALUES (%[2]s, %[3]s)", syntax.QuoteName(t.name), row[0], row[1]))
 			})
