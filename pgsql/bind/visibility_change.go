@@ -61,6 +61,9 @@ func (b *binder) mustStream(c *change) bool {
 	if c.Verb == "INSERT" {
 		return c.insertsMany && b.readByVolatile(c, func(use *routineUse) bool { return use.token < c.Rows.To })
 	}
+	if b.EarlierLeader && slices.ContainsFunc(c.Set, sharesSubquery) {
+		return false
+	}
 	if b.triggersRepeatSubquery(c) {
 		return true
 	}
@@ -80,10 +83,15 @@ func (b *binder) triggersRepeatSubquery(c *change) bool {
 		slices.ContainsFunc(routine.Triggers(c.table), takesRow)
 }
 
-// sharesVolatileSubquery reports whether several columns take their values from one subquery that may be volatile.
-func (b *binder) sharesVolatileSubquery(a syntax.Assignment) bool {
+// sharesSubquery reports whether several columns take their values from one subquery.
+func sharesSubquery(a syntax.Assignment) bool {
 	_, isSubquery := a.X.(*syntax.Subquery)
-	if !isSubquery || len(a.Columns) == 1 {
+	return isSubquery && len(a.Columns) > 1
+}
+
+// sharesVolatileSubquery is like sharesSubquery, for a subquery that may be volatile.
+func (b *binder) sharesVolatileSubquery(a syntax.Assignment) bool {
+	if !sharesSubquery(a) {
 		return false
 	}
 

@@ -52,6 +52,7 @@ func mixedDefinitions(c *harness.Cluster, database string) {
 		INSERT INTO note VALUES (0, 'über', '[1]'), (notes(), 'ü', '[1]')
 			ON CONFLICT (regexp_replace(body, '\mber', ''), (doc ->> 0)) DO NOTHING;
 		UPDATE note SET n = notes() + (step ->> 0)::int FROM (VALUES ('[6]'::jsonb)) v (step);
+		UPDATE note SET (n, doc) = (SELECT n, doc) WHERE notes() > 0;
 		SELECT place || '=' || sum(n) FROM mine GROUP BY place`
 
 	c.Nodes[2].Command("", "sql", "-d", database, "-c", define)

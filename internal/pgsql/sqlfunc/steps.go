@@ -435,5 +435,8 @@ func PackSQL(values []string) string {
 	return sql
 }
 
+// UnpackLevel is the feature level from which every leader can run a result of [UnpackSQL].
+const UnpackLevel = 16
+
 // UnpackSQL returns the SQL of value i of a result of [PackSQL].
 func UnpackSQL(packed string, i int) string { return fmt.Sprintf("pg_unpack(%s, %d)", packed, i) }
