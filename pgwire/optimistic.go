@@ -63,7 +63,9 @@ func (stmt *statement) infersParams() bool {
 // mayLoseText reports whether text that was read as one type may mean something else than if it had been read
 // as another: 007 as an integer is 7, and a timestamp drops its offset.
 func mayLoseText(readAs, wanted types.Type) bool {
-	return readAs.OID != wanted.OID && !readAs.IsText() && !(readAs.IsInteger() && wanted.IsNumber())
+	keepsText := readAs.Is(types.Text, types.Varchar, types.Any)
+	widensInteger := readAs.IsInteger() && wanted.IsNumber()
+	return readAs.OID != wanted.OID && !keepsText && !widensInteger
 }
 
 var errParameterRetyped = &storage.SQLError{State: database.StateConflict, Hint: "send the statement again",
