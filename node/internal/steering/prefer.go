@@ -102,7 +102,8 @@ func find(members []raft.Member, id string) raft.Member {
 }
 
 // obstacle returns why a member should not get the leadership now, or "". A leader steps down when its
-// free space reaches the reserve, so a successor needs twice that.
+// free space reaches the reserve, so a successor needs twice that. As in package raft, this node's reserve
+// stands for the member's.
 func obstacle(m raft.Member, members []raft.Member, erasures []storage.Erasure, reserve uint64) string {
 	unreachable := func(id string) bool { return find(members, id).Ready }
 	older := func(other raft.Member) bool { return other.Ready && other.Level < m.Level }
