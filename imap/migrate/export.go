@@ -73,7 +73,7 @@ func (ex *exporting) run(ctx context.Context) error {
 	var names []string
 	for _, given := range ex.only {
 		name, _ := storage.CanonicalMailbox(given) // an invalid name is not found
-		if all.ids[name] == "" && strings.EqualFold(name, "Spam") { // as many mail programs show it
+		if isSpam(name) && !slices.ContainsFunc(slices.Collect(maps.Keys(all.ids)), isSpam) {
 			name = all.uses[storage.UseJunk]
 		}
 		if all.ids[name] == "" {
@@ -96,6 +96,9 @@ func (ex *exporting) run(ctx context.Context) error {
 	}
 	return nil
 }
+
+// isSpam reports whether a name is the one under which many mail programs show Junk.
+func isSpam(name string) bool { return strings.EqualFold(name, "Spam") }
 
 func (ex *exporting) mailbox(name string) error {
 	left, err := ex.session.open("EXAMINE", name)

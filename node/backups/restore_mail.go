@@ -63,8 +63,7 @@ func (s *stateMail) keepFolder(name string) error {
 	}
 
 	kept := s.subtree(name)
-	junk, hasJunk := find(s.folders, func(f *folder) bool { return f.SpecialUse == storage.UseJunk })
-	if len(kept) == 0 && hasJunk && strings.EqualFold(name, "Spam") { // as many mail programs show it
+	if junk, ok := s.junkCalled(name); ok && len(kept) == 0 {
 		kept = s.subtree(junk.Name)
 	}
 	if len(kept) == 0 {
@@ -73,6 +72,15 @@ func (s *stateMail) keepFolder(name string) error {
 
 	s.folders = kept
 	return nil
+}
+
+// junkCalled returns Junk if name is Spam, as many mail programs show it, and no folder has such a name.
+func (s *stateMail) junkCalled(name string) (*folder, bool) {
+	hasName := func(f *folder) bool { return strings.EqualFold(f.Name, name) || strings.EqualFold(f.today, name) }
+	if !strings.EqualFold(name, "Spam") || slices.ContainsFunc(s.folders, hasName) {
+		return nil, false
+	}
+	return find(s.folders, func(f *folder) bool { return f.SpecialUse == storage.UseJunk })
 }
 
 // subtree returns the folder that has or had a name, and its subfolders.

@@ -70,6 +70,11 @@ func TestSpamNamesJunkUnlessAFolderHasThatName(t *testing.T) {
 	imap("CREATE Spam", "SELECT INBOX", "UID MOVE 2 Spam")
 	restoreAndExport("B", "Spam")
 	n.Subjects(ann, "A/Junk:prize B/Spam:recipe Junk:prize Spam:recipe")
+
+	backup := t.TempDir()
+	n.BackUp(backup)
+	n.Refuses("restore "+backup+" --account "+ann+" --folder spam", "not found")
+	n.Refuses("export mbox "+t.TempDir()+"/out --account "+ann+" --mailbox spam", "no such mailbox")
 }
 
 func TestRestoreByIdentity(t *testing.T) {
