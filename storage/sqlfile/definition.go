@@ -4,13 +4,16 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
 
 // definition holds the tokens of a CREATE statement from sqlite_schema.
 type definition []syntax.Token
 
-func definitionOf(create string) definition { return syntax.Tokens(create) }
+func definitionOf(create string) definition {
+	return slices.Collect(syntax.ScanIn(pgsql.SQLite, create))
+}
 
 // has reports whether these keywords or symbols follow each other somewhere.
 func (d definition) has(words ...string) bool {

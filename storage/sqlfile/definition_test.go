@@ -12,6 +12,7 @@ func TestDefinitionIsReadByTokens(t *testing.T) {
 		want   bool
 	}{
 		{"CREATE TABLE t (a UNIQUE on conflict /* twins */ ignore)", ignores, true},
+		{"CREATE TABLE t (a CONSTRAINT[it's] UNIQUE ON CONFLICT IGNORE)", ignores, true},
 		{"CREATE TABLE t (a DEFAULT 'ON CONFLICT IGNORE') -- ON CONFLICT IGNORE", ignores, false},
 		{`CREATE VIRTUAL TABLE v USING /* terms */ "FTS5vocab" (t, row)`, isVocabulary, true},
 		{"CREATE VIRTUAL TABLE v USING fts5(a) -- USING fts5vocab(t, row)", isVocabulary, false},

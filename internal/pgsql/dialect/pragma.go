@@ -1,20 +1,24 @@
 package dialect
 
-import "trivet/pgsql/syntax"
+import (
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+)
 
-// TurnsForeignKeysOff reports whether SQLite's SQL has a pragma that turns foreign keys off.
+var falseWords = syntax.NewKeywords("OFF NO FALSE 0")
+
+// TurnsForeignKeysOff reports whether SQLite's SQL has a pragma that turns foreign keys off. It keeps no
+// tokens, so sql may have any length.
 func TurnsForeignKeysOff(sql string) bool {
-	c := syntax.Cursor{Tokens: syntax.Tokens(sql)}
-	for i, t := range c.Tokens { // SQLite accepts quotes around the name and the value
-		c.Tokens[i].Text = t.Value()
-	}
-
-	for ; !c.Done(); c.At++ {
-		if c.Accept("foreign_keys", "=") || c.Accept("foreign_keys", "(") {
-			if c.SeesAny("off", "no", "false", "0") {
-				return true
-			}
+	var name, sign syntax.Token
+	for t := range syntax.ScanIn(pgsql.SQLite, sql) {
+		t.Text = t.Value() // SQLite accepts quotes around the name and the value
+		if name.Is("foreign_keys") && (sign.Is("=") || sign.Is("(")) && falseWords.Has(t.Text) {
+			return true
 		}
+
+		name = sign
+		sign = t
 	}
 	return false
 }

@@ -9,6 +9,7 @@ func TestTurnsForeignKeysOff(t *testing.T) {
 		"PRAGMA foreign_keys = ON; PRAGMA foreign_keys = 0":     true,
 		"PRAGMA foreign_keys = ON -- foreign_keys = OFF":        false,
 		"PRAGMA defer_foreign_keys = OFF":                       false,
+		"PRAGMA foreign_keys = '":                               false,
 		"PRAGMA foreign_keys; SELECT 'foreign_keys = OFF', 'no": false,
 	} {
 		if got := TurnsForeignKeysOff(sql); got != want {
