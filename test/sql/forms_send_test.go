@@ -310,8 +310,13 @@ func fromJSON(s *sqlscript.Statement, response *http.Response) sqlscript.Answer 
 // recordedDocument returns the recorded spelling of a document in a column, which a response embeds.
 func recordedDocument(s *sqlscript.Statement, document any, column int) string {
 	for _, row := range s.Recorded.Rows {
-		unquoted, _ := strconv.Unquote(row[column]) // most values have no quotes
-		for _, text := range []string{row[column], unquoted} {
+		texts := []string{row[column]}
+		unquoted, err := strconv.Unquote(row[column])
+		if err == nil && sqlscript.FormatValue([]byte(unquoted)) == row[column] { // the quotes may be the script's
+			texts = append(texts, unquoted)
+		}
+
+		for _, text := range texts {
 			var recorded any
 			if decodeJSON(strings.NewReader(text), &recorded) == nil && reflect.DeepEqual(recorded, document) {
 				return row[column]
