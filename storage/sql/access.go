@@ -25,7 +25,8 @@ type (
 )
 
 // KeepsPrivilege returns a function that reports whether a user still has the privilege on a
-// database that the user has now. It is nil for the mail views, which need no grant.
+// database that the user has now. It is nil for the mail views, which need no grant, and is not safe for
+// concurrent use.
 func (s *Store) KeepsPrivilege(
 	ctx context.Context, user SQLUser, name string,
 ) (func(context.Context) (bool, error), error) {
@@ -35,6 +36,14 @@ func (s *Store) KeepsPrivilege(
 
 	had, err := s.cachedAccess(ctx, s.catalogue.Load(), user, name)
 	return func(ctx context.Context) (kept bool, err error) {
+		if had.id == 0 { // the database or the grant may have reached this node just before the session was opened
+			now, err := s.sqlAccess(ctx, user, name)
+			if err != nil {
+				return false, err
+			}
+			had = now
+		}
+
 		err = s.engine.Read(ctx, func(c *engine.Conn) error {
 			may, err := privilege(c, user, had.id)
 			kept = may >= max(had.may, database.PrivilegeRead)
