@@ -23,7 +23,8 @@ func indexedPhrases() map[string]string {
 	all := map[string]string{}
 	for line := range strings.Lines(manualIndex) {
 		section, phrases, _ := strings.Cut(line, ":")
-		all[manualPath+"/"+section] = phrases
+		page, _, _ := strings.Cut(section, "#")
+		all[pageOf(page+".md")+strings.TrimPrefix(section, page)] = phrases
 	}
 	return all
 }

@@ -1,5 +1,5 @@
 // Package docsearch ranks the sections of an English manual for a question. SQLite's FTS5 stems the words and
-// computes BM25, both for each section and for each whole page.
+// computes BM25.
 package docsearch
 
 import (
@@ -23,8 +23,17 @@ type Section struct {
 	IsReference bool
 }
 
-// referenceWeight ranks a reference below a guide that fits nearly as well.
-const referenceWeight = 0.7
+const (
+	// referenceWeight ranks a reference below a guide that fits nearly as well.
+	referenceWeight = 0.8
+
+	// incidentalWeight applies to a word that is in no title or keyword. BM25 favours rare words, but such a word is
+	// seldom the subject of the question.
+	incidentalWeight = 0.5
+
+	// leadingPages is how many of the first results come from different pages.
+	leadingPages = 3
+)
 
 func (s Section) pagePath() string {
 	path, _, _ := strings.Cut(s.Path, "#")
@@ -46,17 +55,13 @@ type Index struct {
 	conn *sqlite.Conn
 }
 
-// A page has the rowid of its first section.
 const (
-	createTables = `
-		CREATE VIRTUAL TABLE section USING fts5(page, title, keywords, text, path UNINDEXED, tokenize = porter);
-		CREATE VIRTUAL TABLE whole USING fts5(page, title, keywords, text, tokenize = porter, content = '')`
-	insertSection = `INSERT INTO section (rowid, page, title, keywords, text, path) VALUES (?, ?, ?, ?, ?, ?)`
-	insertPages   = `INSERT INTO whole (rowid, page, title, keywords, text)
-		SELECT min(rowid), page, group_concat(title), group_concat(keywords), group_concat(text) FROM section GROUP BY path`
+	createTable   = `CREATE VIRTUAL TABLE section USING fts5(page, title, keywords, text, tokenize = porter)`
+	insertSection = `INSERT INTO section (rowid, page, title, keywords, text) VALUES (?, ?, ?, ?, ?)`
 
-	rankSections  = `SELECT rowid, -bm25(section, 3, 8, 8, 1) FROM section(?)`
-	rankPages     = `SELECT rowid, -bm25(whole, 20, 8, 8, 1) FROM whole(?)`
+	// BM25 saturates quickly: with a weight of 1, a few mentions in the text would count nearly as much as a title.
+	rankSections  = `SELECT rowid, -bm25(section, 2, 4, 4, 0.25) FROM section(?)`
+	selectSubject = `SELECT 1 FROM section('{page title keywords}: (' || ? || ')') LIMIT 1`
 	selectExcerpt = `SELECT snippet(section, 3, char(1), char(1), '', 32) FROM section(?) WHERE rowid = ?`
 )
 
@@ -77,15 +82,15 @@ func New(sections []Section) (*Index, error) {
 func (x *Index) fill() (err error) {
 	defer sqlitex.Save(x.conn)(&err)
 
-	if err := sqlitex.ExecuteScript(x.conn, createTables, nil); err != nil {
+	if err := x.query(createTable, nil); err != nil {
 		return err
 	}
 	for id, s := range x.sections {
-		if err := x.query(insertSection, nil, id, s.Page, s.Title, s.Keywords, s.Text, s.pagePath()); err != nil {
+		if err := x.query(insertSection, nil, id, s.Page, s.Title, s.Keywords, s.Text); err != nil {
 			return err
 		}
 	}
-	return x.query(insertPages, nil)
+	return nil
 }
 
 func (x *Index) query(sql string, row func(*sqlite.Stmt), args ...any) error {
@@ -142,15 +147,17 @@ func (h *Hit) setExcerpt(excerpt string) {
 // rank returns the sections that have one of the terms, the best first.
 func (x *Index) rank(terms []string) ([]candidate, error) {
 	found := map[int]candidate{}
-	pages := map[string]float64{}
-	addSection := func(st *sqlite.Stmt) {
-		id := st.ColumnInt(0)
-		found[id] = candidate{id: id, terms: found[id].terms + 1, score: found[id].score + st.ColumnFloat(1)}
-	}
-	addPage := func(st *sqlite.Stmt) { pages[x.sections[st.ColumnInt(0)].pagePath()] += st.ColumnFloat(1) }
-
 	for _, term := range terms {
-		if err := errors.Join(x.query(rankSections, addSection, term), x.query(rankPages, addPage, term)); err != nil {
+		weight := incidentalWeight
+		if err := x.query(selectSubject, func(*sqlite.Stmt) { weight = 1 }, term); err != nil {
+			return nil, err
+		}
+
+		add := func(st *sqlite.Stmt) {
+			id := st.ColumnInt(0)
+			found[id] = candidate{id: id, terms: found[id].terms + 1, score: found[id].score + weight*st.ColumnFloat(1)}
+		}
+		if err := x.query(rankSections, add, term); err != nil {
 			return nil, err
 		}
 	}
@@ -158,22 +165,29 @@ func (x *Index) rank(terms []string) ([]candidate, error) {
 	ranked := slices.Collect(maps.Values(found))
 	for i, c := range ranked {
 		coverage := float64(c.terms) / float64(len(terms))
-		ranked[i].score = (c.score + pages[x.sections[c.id].pagePath()]) * (1 + coverage)
+		ranked[i].score *= 1 + coverage
 		if x.sections[c.id].IsReference {
 			ranked[i].score *= referenceWeight
 		}
 	}
-	slices.SortFunc(ranked, byScore)
 
-	// Each further section of a page counts less, so that the first results offer several pages.
-	listed := map[string]float64{}
-	for i, c := range ranked {
-		page := x.sections[c.id].pagePath()
-		ranked[i].score /= 1 + listed[page]/2
-		listed[page]++
-	}
 	slices.SortFunc(ranked, byScore)
-	return ranked, nil
+	return x.diversify(ranked), nil
+}
+
+// diversify moves the best section of each of the [leadingPages] best pages to the front.
+func (x *Index) diversify(ranked []candidate) []candidate {
+	var leading, rest []candidate
+	listed := map[string]bool{}
+	for _, c := range ranked {
+		if page := x.sections[c.id].pagePath(); len(leading) < leadingPages && !listed[page] {
+			listed[page] = true
+			leading = append(leading, c)
+		} else {
+			rest = append(rest, c)
+		}
+	}
+	return append(leading, rest...)
 }
 
 func byScore(a, b candidate) int { return cmp.Or(cmp.Compare(b.score, a.score), a.id-b.id) }

@@ -1,0 +1,104 @@
+package web
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// manualQuestions has model-written, model-labelled questions, each with the page that answers it. They guard against
+// regressions; only new questions can measure the search.
+var manualQuestions = map[string]string{
+	"Is there an image for Docker?":                      "howto/containers",
+	"Can I open a table in Excel?":                       "howto/sql",
+	"How often should DKIM keys be rotated?":             "howto/dns",
+	"Which records go into my zone?":                     "howto/dns",
+	"A colleague has forgotten her password":             "howto/credentials",
+	"Can people sign in with a YubiKey?":                 "howto/credentials",
+	"How do I give somebody a bigger quota?":             "howto/accounts",
+	"An employee is leaving the company":                 "howto/accounts",
+	"Can two people read the same mailbox?":              "howto/accounts",
+	"How do I answer automatically while on holiday?":    "howto/addresses",
+	"Can one address reach the whole team?":              "howto/addresses",
+	"My ISP blocks port 25":                              "howto/sending",
+	"Our printer has to send scans":                      "howto/sending",
+	"How long are undeliverable messages retried?":       "howto/sending",
+	"Big attachments are rejected":                       "troubleshooting",
+	"Why does Gmail put our messages into spam?":         "troubleshooting",
+	"Am I running an open relay?":                        "troubleshooting",
+	"How do I get more verbose logging?":                 "troubleshooting",
+	"How do I white-list a customer?":                    "howto/spam",
+	"Are attachments scanned for viruses?":               "howto/spam-checks",
+	"Our office's IP address was banned":                 "howto/abuse",
+	"Somebody sends spam from a hacked account":          "howto/abuse",
+	"Are certs renewed automatically?":                   "howto/tls",
+	"How do I back up every night?":                      "howto/backup",
+	"How do I bring along my Maildir?":                   "howto/import",
+	"Can users authenticate against LDAP?":               "howto/sso",
+	"What do I enter in Outlook?":                        "howto/clients",
+	"How do I get my contacts onto my phone?":            "howto/calendar",
+	"Is there an exporter for Prometheus?":               "howto/monitor",
+	"Can my program be notified when a message arrives?": "howto/webhooks",
+}
+
+// firstPages returns the pages of the first three results.
+func firstPages(t *testing.T, m *manual, question string) (pages []string) {
+	t.Helper()
+	hits := searchManual(t, m, question)
+	for _, hit := range hits[:min(len(hits), 3)] {
+		page, _, _ := strings.Cut(hit.Path, "#")
+		pages = append(pages, strings.TrimPrefix(page, manualPath+"/"))
+	}
+	return pages
+}
+
+func TestQuestionsFindTheirManualPage(t *testing.T) {
+	m := newManual(os.DirFS("../docs"))
+	found := 0
+	for question, want := range manualQuestions {
+		if got := firstPages(t, m, question); slices.Contains(got, want) {
+			found++
+		} else {
+			t.Logf("%q: got %v, want %s", question, got, want)
+		}
+	}
+
+	if found*100 < len(manualQuestions)*85 {
+		t.Errorf("%d of %d questions find their page among the first three, want 85 %%", found, len(manualQuestions))
+	}
+}
+
+func TestTermsFindTheirManualPageFirst(t *testing.T) {
+	m := newManual(os.DirFS("../docs"))
+	for term, want := range map[string]string{
+		"docker":            "howto/containers",
+		"excel":             "howto/sql",
+		"DKIM key rotation": "howto/dns",
+		"smart host":        "howto/sending",
+		"grey-listing":      "howto/spam-checks",
+	} {
+		if got := firstPages(t, m, term); slices.Index(got, want) != 0 {
+			t.Errorf("%q: got %v, want %s first", term, got, want)
+		}
+	}
+}
+
+func TestManualSearchLeadsWithDifferentPages(t *testing.T) {
+	got := firstPages(t, newManual(os.DirFS("../docs")), "restoring backups")
+	if len(slices.Compact(slices.Sorted(slices.Values(got)))) != 3 {
+		t.Errorf("got %v, want three different pages", got)
+	}
+}
+
+func TestSearchAcrossSectionsLinksToManualSearch(t *testing.T) {
+	ts := newTestShell(t)
+	ts.logIn("ann@example.org")
+
+	const want = `href="/docs/search?q=unlisted"`
+	for _, path := range []string{"/search?q=unlisted", "/search?brief&q=unlisted"} {
+		if _, body := ts.do("GET", path, nil); !strings.Contains(body, want) {
+			t.Errorf("%s: got %s, want %s in it", path, body, want)
+		}
+	}
+}
