@@ -447,7 +447,7 @@ func TestEveryFeatureAtRestore(t *testing.T) {
 	ctx := t.Context()
 	s := l.node.Store
 	if h, err := s.Webhooks.Named(ctx, ann.ID, "crm"); err != nil || !h.Paused || h.Secrets[0] != "whsec_a" {
-		t.Errorf("web hook: %+v, %v, want it paused, with its secret", h, err)
+		t.Errorf("webhook: %+v, %v, want it paused, with its secret", h, err)
 	}
 	if q, err := s.Schedules.List(ctx, ann.ID); len(q) != 1 || q[0].Due != 0 || q[0].To[0] != "rob@example.org" {
 		t.Errorf("schedules: %+v, %v, want one to rob@example.org that is not due", q, err)

@@ -43,7 +43,7 @@ type Config struct {
 	// AskShared, if set, checks a recipient with the server that shares its domain. It is for Trivet's
 	// own packages, and may change.
 	AskShared func(ctx context.Context, recipient string, client netip.Addr) *submit.Error
-	// Gateways, if set, returns the networks of trusted relays, whose mail is judged by the hop before
+	// Gateways, if set, returns the networks of gateways, whose mail is judged by the hop before
 	// them. It is called for every connection, so it must answer from memory.
 	Gateways func(ctx context.Context) ([]netip.Prefix, error)
 	// EndRetries, if set, is called with the id of a message without Message-ID once its client has

@@ -23,7 +23,7 @@ type session struct {
 	tls             *tls.ConnectionState
 	identity        auth.Identity // zero before a login
 	device          bool          // the user is known only by its IP address
-	gateways        gateways      // nil unless the client is a trusted relay
+	gateways        gateways      // nil unless the client is a gateway
 
 	helo     string // the client's name; empty before EHLO and again after STARTTLS
 	extended bool   // the client sent EHLO, not HELO

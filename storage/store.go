@@ -110,7 +110,7 @@ type Store struct {
 	Revocations *directory.Revocations
 	// Fetching holds the accounts that mail is fetched from. It is for Trivet's own packages too.
 	Fetching *fetchstate.Store
-	// Webhooks and Schedules hold web hooks and scheduled queries, likewise.
+	// Webhooks and Schedules hold webhooks and scheduled queries, likewise.
 	Webhooks  *hookstate.Store
 	Schedules *schedulestate.Store
 	// Uploads holds the files that JMAP clients upload. It is for Trivet's own packages too.

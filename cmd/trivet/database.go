@@ -24,7 +24,7 @@ type databaseCommands struct{ *cli.Invocation }
 
 func (c databaseCommands) databaseCommand() *cobra.Command {
 	database := cli.Group("database", "Manage SQL databases")
-	token := cli.Group("token", "API tokens for SQL over HTTP")
+	token := cli.Group("token", "Database tokens for SQL over HTTP")
 	token.AddCommand(
 		cli.DeclaredAs[newToken](c.Invocation, "token.add", "add ADDRESS",
 			"Create a token for an account, and show it once", printNewToken),

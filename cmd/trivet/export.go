@@ -16,10 +16,10 @@ import (
 func (c mailboxCommands) exportCommand() *cobra.Command {
 	cmd := cli.Group("export", "Write the mail of an account to Maildir or mbox")
 	cmd.AddCommand(
-		c.exportTo("maildir FOLDER",
-			"Write a Maildir++: INBOX in the directory, other mailboxes below it as .Sent, .Work.2026",
+		c.exportTo("maildir DIR",
+			"Write a Maildir++: INBOX in the directory, other folders below it as .Sent, .Work.2026",
 			migrate.NewMaildir),
-		c.exportTo("mbox FOLDER", "Write an mbox file for each mailbox (mboxrd)",
+		c.exportTo("mbox DIR", "Write an mbox file for each folder (mboxrd)",
 			migrate.NewMbox),
 	)
 	return cmd
@@ -37,7 +37,7 @@ func (c mailboxCommands) exportTo(
 		"empty: the node that runs on the data directory")
 	stdin := flags.Bool("password-stdin", false,
 		"read the password of that Trivet from standard input")
-	mailboxes := flags.StringArray("mailbox", nil, "mailbox to export; may be repeated; none: all")
+	mailboxes := flags.StringArray("mailbox", nil, "folder to export; may be repeated; none: all")
 	quiet := flags.Bool("quiet", false, "no progress bar")
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

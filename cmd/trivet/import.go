@@ -44,11 +44,11 @@ func (o *importOptions) flags(cmd *cobra.Command) {
 		"a line each: of the source, if it has one, then of the Trivet to import into")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would be imported, and change nothing")
 	flags.BoolVar(&o.Delete, "delete", false,
-		"also delete here the messages and mailboxes that were imported earlier and are gone "+
+		"also delete here the messages and folders that were imported earlier and are gone "+
 			"from the source")
-	flags.StringVar(&o.Into, "into", "", "mailbox to import below; empty: the top level")
+	flags.StringVar(&o.Into, "into", "", "folder to import below; empty: the top level")
 	flags.StringArrayVar(&o.Exclude, "exclude", nil,
-		"source mailbox to exclude, with * as a wildcard; may be repeated")
+		"source folder to exclude, with * as a wildcard; may be repeated")
 	flags.StringVar(&o.Journal, "journal", "", "file that records what was imported, "+
 		"so that the same import can be repeated; empty: one in the data directory")
 	flags.BoolVar(&o.quiet, "quiet", false, "no progress bar")
@@ -166,7 +166,7 @@ func (c mailboxCommands) readServerSecret(o *importOptions) (err error) {
 }
 
 func (c mailboxCommands) importMaildirCommand() *cobra.Command {
-	return c.importFilesCommand("maildir FOLDER",
+	return c.importFilesCommand("maildir DIR",
 		"Import a Maildir with its folders: Maildir++ (.Sent, .Work.2026) or nested "+
 			"directories", func(cmd *cobra.Command, root string) (migrate.Source, error) {
 			src, err := migrate.OpenMaildir(root)
@@ -178,7 +178,7 @@ func (c mailboxCommands) importMaildirCommand() *cobra.Command {
 }
 
 func (c mailboxCommands) importMboxCommand() *cobra.Command {
-	return c.importFilesCommand("mbox FILE-OR-FOLDER",
+	return c.importFilesCommand("mbox FILE-OR-DIR",
 		"Import mbox, .eml, .emlx or MH files: a file, a directory or a ZIP file",
 		func(cmd *cobra.Command, root string) (migrate.Source, error) {
 			const maxUnpacked = 64 << 30 // bytes

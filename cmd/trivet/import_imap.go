@@ -111,7 +111,7 @@ func (im *imapImport) readCredentials(ctx context.Context) (err error) {
 	return err
 }
 
-// signIn gives the client its credentials, and has the user sign in if those need that.
+// signIn gives the client its credentials, and has the user log in if those need that.
 func (im *imapImport) signIn(ctx context.Context, client *remoteauth.Client) (err error) {
 	client.Credentials, err = remoteauth.ReadFile(im.oauthFile)
 	if err != nil {

@@ -23,7 +23,7 @@ func partFlags(cmd *cobra.Command, p *backups.Part) {
 	flags.StringVar(&p.To, "to", "", "account that receives the data or owns the database; empty: the same account")
 	flags.StringVar(&p.Site, "site", "", "restore only this site, into the running node")
 	flags.StringVar(&p.Into, "into", "",
-		"parent mailbox for the restored mailboxes; empty: 'Restored DATE'")
+		"parent folder for the restored folders; empty: 'Restored DATE'")
 	flags.StringVar(&p.Database, "database", "",
 		"restore only this database, into the running node")
 	flags.StringVar(&p.As, "as", "", "name of the restored database; empty: its original name")

@@ -161,6 +161,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 
 	cli.PageLists(root)
 	unifyVerbs(root)
+	acceptGlossaryNames(root)
 	addShowCommands(c, root)
 	showExamples(root)
 	root.SetHelpCommandGroupID("Checks")

@@ -1,4 +1,4 @@
-// Package alerts notifies the operator of the problems that package doctor finds, by mail, web hook
+// Package alerts notifies the operator of the problems that package doctor finds, by mail, webhook
 // and push: when a problem appears, when it gets worse, and when it is resolved.
 //
 // The worst problems stop the Raft log, so only the alert settings are replicated through it. In

@@ -8,7 +8,7 @@ import (
 	"trivet/node/health"
 )
 
-// Message is an alert notification. It is also the JSON body of a web hook request.
+// Message is an alert notification. It is also the JSON body of a webhook request.
 type Message struct {
 	ID    string       `json:"id"` // unchanged when the message is resent
 	Topic health.Topic `json:"topic"`

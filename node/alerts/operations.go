@@ -23,7 +23,7 @@ var (
 		Summary: "Send a test alert to every receiver"}
 )
 
-// Status holds the alert settings, without the web hook's secret URL, and the firing alerts.
+// Status holds the alert settings, without the webhook's secret URL, and the firing alerts.
 type Status struct {
 	Mail    []string  `json:"mail"`
 	Webhook string    `json:"webhook"` // HOST:PORT

@@ -19,10 +19,10 @@ import (
 
 const hookTimeout = 15 * time.Second
 
-// receiver is a destination for alerts: a mail address, a web hook or push.
+// receiver is a destination for alerts: a mail address, a webhook or push.
 type receiver struct {
 	name string
-	url  string // the web hook's URL, which is a secret
+	url  string // the webhook's URL, which is a secret
 	send func(context.Context, Message) error
 }
 
@@ -64,7 +64,7 @@ func (m *Monitor) receivers(ctx context.Context, s settings) (all []receiver) {
 	return all
 }
 
-// post sends a message to a web hook. It avoids [http.Client], which would follow a redirect with a
+// post sends a message to a webhook. It avoids [http.Client], which would follow a redirect with a
 // GET and put the secret URL into errors.
 func (m *Monitor) post(ctx context.Context, url string, what Message) error {
 	ctx, cancel := context.WithTimeout(ctx, hookTimeout)

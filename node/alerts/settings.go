@@ -107,9 +107,9 @@ func (s *settings) check() error {
 	return nil
 }
 
-var errNoURL = errors.New("a web hook must be a URL that begins with https:// or http://")
+var errNoURL = errors.New("a webhook must be a URL that begins with https:// or http://")
 
-// hookAddress returns the web hook's HOST:PORT, which is not secret, or "" if there is no valid
+// hookAddress returns the webhook's HOST:PORT, which is not secret, or "" if there is no valid
 // URL.
 func (s *settings) hookAddress() string {
 	u, err := url.Parse(s.Webhook)

@@ -1,4 +1,4 @@
-// Package automation runs web hooks and scheduled queries on a node, and provides their operations,
+// Package automation runs webhooks and scheduled queries on a node, and provides their operations,
 // notices and health check.
 package automation
 
@@ -17,7 +17,7 @@ import (
 
 const maxQueries = 4 // that run at once
 
-// Part is web hooks and scheduled queries on one node.
+// Part is webhooks and scheduled queries on one node.
 type Part struct {
 	Webhooks  *webhook.Service
 	Schedules *querymail.Service
@@ -50,7 +50,7 @@ func (p *Part) Jobs() []work.Job {
 	store := p.replica.Store
 	retry := work.Backoff{First: 10 * time.Second} // after work whose result could not be stored
 	return []work.Job{{
-		Name: "deliver a web hook", Effect: work.Resumed, Every: time.Second, Retry: retry,
+		Name: "deliver a webhook", Effect: work.Resumed, Every: time.Second, Retry: retry,
 		Wake:  store.Webhooks.Work.Changed(),
 		Tasks: work.Each(store.Webhooks.Busy, func(h webhook.Hook) int64 { return h.ID }, p.Webhooks.Deliver),
 	}, {

@@ -15,7 +15,7 @@ import (
 	"trivet/storage"
 )
 
-// Feature declares web hooks and scheduled queries. Their other folders are webhook and querymail in
+// Feature declares webhooks and scheduled queries. Their other folders are webhook and querymail in
 // internal/feature, and web/automation.
 func (p *Part) Feature() feature.Part {
 	return feature.Part{

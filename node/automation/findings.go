@@ -14,7 +14,7 @@ import (
 	"trivet/web"
 )
 
-// Findings reports each web hook and schedule that has a problem. The gate reports those that wait for it.
+// Findings reports each webhook and schedule that has a problem. The gate reports those that wait for it.
 func (p *Part) Findings(ctx context.Context) (all []health.Finding) {
 	check := health.Say("automation")
 	hooks, hookErr := p.replica.Store.Webhooks.List(ctx, 0)
@@ -49,7 +49,7 @@ func (p *Part) Findings(ctx context.Context) (all []health.Finding) {
 }
 
 func describeHook(h hookstate.Hook) string {
-	return fmt.Sprintf("web hook %s of %s", h.Name, h.Address)
+	return fmt.Sprintf("webhook %s of %s", h.Name, h.Address)
 }
 
 func describeSchedule(s schedulestate.Schedule) string {

@@ -7,26 +7,26 @@ import (
 	"trivet/node/control"
 )
 
-// The operations on web hooks.
+// The operations on webhooks.
 var (
 	AddHook = control.Spec[newHook, Secret]{Name: "webhook.add", Args: "ADDRESS NAME URL",
 		Summary: "Post an account's mail events or changed rows to a URL"}
 	ListHooks = control.Spec[selection, []webhook.Hook]{Name: "webhook.list",
-		Summary: "List web hooks with their backlogs and problems"}
+		Summary: "List webhooks with their backlogs and problems"}
 	SetHook = control.Spec[hookChange, webhook.Hook]{Name: "webhook.set", Args: "ADDRESS NAME",
-		Summary: "Pause or resume a web hook, or change its URL"}
+		Summary: "Pause or resume a webhook, or change its URL"}
 	RotateHook = control.Spec[hookName, Secret]{Name: "webhook.rotate", Args: "ADDRESS NAME",
 		Summary: "Make a new signing secret; the old one also signs for a day"}
 	TestHook = control.Spec[hookName, webhook.Hook]{Name: "webhook.test", Args: "ADDRESS NAME",
 		Summary: "Queue a test event"}
 	HookLog = control.Spec[hookName, []webhook.Attempt]{Name: "webhook.log", Args: "ADDRESS NAME",
-		Summary: "Show the last attempts of a web hook"}
+		Summary: "Show the last attempts of a webhook"}
 	ResendEvent = control.Spec[hookEvent, webhook.Hook]{Name: "webhook.resend", Args: "ADDRESS NAME EVENT",
 		Summary: "Send an event of the log again"}
 	SkipEvent = control.Spec[hookEvent, webhook.Hook]{Name: "webhook.skip", Args: "ADDRESS NAME EVENT",
 		Summary: "Give up the event that holds up the others"}
 	RemoveHook = control.Spec[hookName, control.Removed]{Name: "webhook.remove", Args: "ADDRESS NAME",
-		Summary: "Remove a web hook with its backlog and its log"}
+		Summary: "Remove a webhook with its backlog and its log"}
 )
 
 type (
@@ -54,7 +54,7 @@ type (
 	}
 )
 
-// Secret is the signing secret of a web hook, which is shown only once.
+// Secret is the signing secret of a webhook, which is shown only once.
 type Secret struct {
 	Secret string `json:"secret"`
 }
@@ -144,5 +144,5 @@ func (p *Part) removeHook(ctx context.Context, in hookName) (control.Removed, er
 	if err == nil {
 		err = p.replica.Store.Webhooks.Remove(ctx, h.Key)
 	}
-	return control.Removed{Removed: "the web hook " + in.Name}, err
+	return control.Removed{Removed: "the webhook " + in.Name}, err
 }

@@ -8,12 +8,12 @@ import (
 	"trivet/node/control"
 )
 
-// The operations on the OAuth clients by which users sign in at other providers.
+// The operations on the OAuth clients by which users log in at other providers.
 var (
 	SetClient = control.Spec[client, Clients]{Name: "fetch.client.set", Args: "HOST FILE",
-		Summary: "Let users sign in at an IMAP host with the OAuth client in a JSON file"}
+		Summary: "Let users log in at an IMAP host with the OAuth client in a JSON file"}
 	ListClients = control.Spec[control.Nothing, Clients]{Name: "fetch.client.list",
-		Summary: "List the hosts at which users can sign in, and show the redirect URI"}
+		Summary: "List the hosts at which users can log in, and show the redirect URI"}
 	RemoveClient = control.Spec[control.Named, control.Removed]{Name: "fetch.client.remove", Args: "HOST",
 		Summary: "Remove the OAuth client for a host; fetching that uses it fails"}
 )

@@ -35,7 +35,7 @@ type addition struct {
 	Password string `json:"password" cli:"stdin" help:"the password at the server"`
 	OAuth    []byte `json:"oauth" cli:"file" help:"OAuth credentials, in place of a password"`
 	Pin      string `json:"pin" help:"SHA-256 fingerprint of the server's certificate, which may then be self-signed"`
-	Mailbox  string `json:"mailbox" help:"mailbox at the server; empty: INBOX"`
+	Mailbox  string `json:"mailbox" help:"folder at the server; empty: INBOX"`
 	Minutes  int64  `json:"minutes" help:"minutes between two checks; 0: 10"`
 	Delete   bool   `json:"delete" help:"delete fetched messages at the server"`
 	NewOnly  bool   `json:"new_only" help:"leave out the messages that are there now"`
@@ -120,7 +120,7 @@ func (in addition) credentials() (string, error) {
 	}
 	c, err := remoteauth.Parse(in.OAuth)
 	if err == nil && c.NeedsUser() {
-		err = errors.New("with this OAuth file, users sign in themselves: " +
+		err = errors.New("with this OAuth file, users log in themselves: " +
 			"register it with 'trivet fetch client set'")
 	}
 	return c.JSON(), err

@@ -95,7 +95,7 @@ func (s *Sender) addSecrets(ctx context.Context, r *storage.QueueRoute, in NewRo
 			return control.Invalid("set route of "+r.Domain, "%w", err)
 		}
 		if credentials.NeedsUser() {
-			return control.Invalid("set route of "+r.Domain, "a user must sign in for this OAuth file; use 'trivet route set --oauth'")
+			return control.Invalid("set route of "+r.Domain, "a user must log in for this OAuth file; use 'trivet route set --oauth'")
 		}
 		r.OAuth = credentials.ForSMTP().JSON()
 		return nil

@@ -10,7 +10,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// Limits on trusted relays. The widest networks have room for those of the large providers.
+// Limits on gateways. The widest networks have room for those of the large providers.
 const (
 	maxGateways       = 1000
 	widestGatewayIPv4 = 8
@@ -22,7 +22,7 @@ type setGateway struct {
 	Trusted bool   `cbor:"2,keyasint,omitempty"`
 }
 
-// SetGateway adds a network to the trusted relays, or removes it.
+// SetGateway adds a network to the gateways, or removes it.
 func (s *Store) SetGateway(ctx context.Context, network netip.Prefix, trusted bool) error {
 	widest := widestGatewayIPv4
 	if network.Addr().Is6() {
@@ -53,7 +53,7 @@ func applySetGateway(t *engine.Tx, b setGateway) (any, error) {
 	return t.DB.Exec("INSERT OR IGNORE INTO gateway VALUES (?)", b.Network)
 }
 
-// Gateways returns the networks of the trusted relays, usually from memory. The result is shared and
+// Gateways returns the networks of the gateways, usually from memory. The result is shared and
 // must not be modified.
 func (s *Store) Gateways(ctx context.Context) ([]netip.Prefix, error) {
 	return s.gateways.Get(s.gatewaysVersion.Load(), struct{}{}, func() ([]netip.Prefix, error) {

@@ -16,7 +16,7 @@ const (
 	gatewaysChanged engine.Topic = "gateways"
 )
 
-// relayLevel is the feature level of route options, of trusted relays, and of the commands for repeats.
+// relayLevel is the feature level of route options, of gateways, and of the commands for repeats.
 const relayLevel = 14
 
 // Store delivers messages and manages the mail queue. It is safe for concurrent use.

@@ -110,7 +110,7 @@ var schema = []engine.Step{
 		`CREATE TABLE route_option (domain TEXT NOT NULL, sender INTEGER NOT NULL, shared INTEGER NOT NULL,
 		implicit_tls INTEGER NOT NULL, connections INTEGER NOT NULL, rate INTEGER NOT NULL, send_as TEXT NOT NULL,
 		one_signature INTEGER NOT NULL, oauth TEXT NOT NULL, PRIMARY KEY (domain, sender)) STRICT, WITHOUT ROWID`,
-		// The networks of trusted relays.
+		// The networks of gateways.
 		`CREATE TABLE gateway (network TEXT PRIMARY KEY) STRICT, WITHOUT ROWID`,
 	}},
 }

@@ -26,7 +26,7 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// alertee is an operator with a web hook, a push service and a mailbox at another provider.
+// alertee is an operator with a webhook, a push service and a mailbox at another provider.
 type alertee struct {
 	*harness.World
 	mailbox    *harness.Sink
@@ -89,7 +89,7 @@ func (a *alertee) subscribe(t *testing.T, n *harness.Node, flags ...string) {
 		"--mail", "me@pager.example", "--every", "100ms"}, flags...)...)
 }
 
-// hears waits until the last word on each topic is a status, by web hook and by mail.
+// hears waits until the last word on each topic is a status, by webhook and by mail.
 func (a *alertee) hears(n *harness.Node, status string, topics ...string) {
 	a.T.Helper()
 	for _, topic := range topics {

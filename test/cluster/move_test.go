@@ -111,7 +111,7 @@ func TestReplaceAndRemoveByTheManual(t *testing.T) {
 	mx1.Has(followManual("Remove a node", mx1, mx1, nil), `"removed":"mx3"`, `!"id":"mx3"`)
 }
 
-// shop has outboxes, a smarthost that is down, and web hooks whose receiver fails until it is open.
+// shop has outboxes, a smarthost that is down, and webhooks whose receiver fails until it is open.
 type shop struct {
 	harness.Office
 	received transcript
@@ -178,7 +178,7 @@ func TestActivationLeavesInheritedWork(t *testing.T) {
 			inDatabase(s.Office, "ann", "UPDATE mail_outbox SET send_at = NULL")
 			s.write("new", "NULL")
 
-			s.Run("activate", "rows in the outbox of ann: 1", "events for web hook ann", `!"inactive"`)
+			s.Run("activate", "rows in the outbox of ann: 1", "events for webhook ann", `!"inactive"`)
 			s.awaitSent("new")
 			s.Run("schedule list --account ann@"+domain, `"paused":false`)
 			s.Run("schedule list --account eve@"+domain, `"paused":true`)
@@ -187,7 +187,7 @@ func TestActivationLeavesInheritedWork(t *testing.T) {
 				t.Error("an inherited event was sent without a release")
 			}
 
-			s.Run("activate "+decision, `!"inherited"`, "the outbox of eve", "web hook eve", "scheduled query")
+			s.Run("activate "+decision, `!"inherited"`, "the outbox of eve", "webhook eve", "scheduled query")
 			s.Run("queue list --state held", "!ann@far", "eve@far")
 			if decision == "--release" {
 				s.awaitSent("old")

@@ -33,7 +33,7 @@ const (
 )
 
 // deployment is an encrypted cluster with a backup disk, a smarthost, a certificate authority, an
-// outbox and a web hook.
+// outbox and a webhook.
 type deployment struct {
 	t        *testing.T
 	random   *rand.Rand

@@ -128,7 +128,7 @@ func (s *deployment) awaitAlert(cause string, probes probeSet) (alert problem) {
 	return alert
 }
 
-// awaitResolved waits until the web hook and the administrator's mailbox have the end of an alert.
+// awaitResolved waits until the webhook and the administrator's mailbox have the end of an alert.
 func (s *deployment) awaitResolved(alert problem) {
 	s.t.Helper()
 

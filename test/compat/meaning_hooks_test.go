@@ -23,7 +23,7 @@ func hookPrograms(t *testing.T, in inputs) (programs []program) {
 	for _, name := range in.find(t, `docs/howto/webhooks\.md`, `more/hooks/commands\.txt`) {
 		commands := hookCommand.FindAllStringSubmatch(in[name], -1)
 		if len(commands) == 0 {
-			t.Fatalf("%s adds no web hook", name)
+			t.Fatalf("%s adds no webhook", name)
 		}
 
 		for _, command := range commands {

@@ -12,5 +12,5 @@ func storeGate(n *harness.Node) {
 func findGate(n *harness.Node) {
 	o := harness.Office{Node: n}
 	o.Run("encryption require", `"nodes":true`)
-	o.Run("waiting", "web hook lean", `!"inactive"`)
+	o.Run("waiting", "webhook lean", `!"inactive"`)
 }

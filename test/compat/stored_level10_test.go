@@ -15,7 +15,7 @@ func storedJMAP(n *harness.Node) *jmaptest.Client {
 	return c
 }
 
-// storeLevel10 leaves its web hook and its schedule paused.
+// storeLevel10 leaves its webhook and its schedule paused.
 func storeLevel10(n *harness.Node) {
 	n.Command(password, "account", "add", storedDesk, "--password-stdin")
 	storeJMAP(storedJMAP(n))

@@ -4,7 +4,7 @@ import "trivet/test/internal/harness"
 
 const storedShop = "stools@" + domain
 
-// storeOutbox leaves a held row of another database, and a paused web hook without attachments.
+// storeOutbox leaves a held row of another database, and a paused webhook without attachments.
 func storeOutbox(n *harness.Node) {
 	n.Command(password, "account", "add", storedShop, "--password-stdin")
 	n.Command("", "database", "create", "stools", "--owner", storedShop)

@@ -91,7 +91,7 @@ func TestMailThroughAGateway(t *testing.T) {
 	wantReply(t, hand(gateway, "192.0.2.1", "ann@home.example"), "DMARC")
 	n.Command("", "gateway", "add", gateway)
 	wantReply(t, hand(gateway, "192.0.2.1", "ann@home.example"), "")
-	n.Arrives("ann@home.example", "from out.bank.example ([192.0.2.1])", "trusted relay "+gateway, "dmarc=pass")
+	n.Arrives("ann@home.example", "from out.bank.example ([192.0.2.1])", "through the gateway "+gateway, "dmarc=pass")
 
 	wantReply(t, hand(gateway, "192.0.2.66", "ann@home.example"), "DMARC")
 	wantReply(t, hand(outsideAddress, "192.0.2.1", "ann@home.example"), "DMARC")

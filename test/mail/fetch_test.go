@@ -190,8 +190,8 @@ func TestSignInToImportAndFetch(t *testing.T) {
 	for range 3 {
 		harness.WantAll(t, n.Outcome("fetch", "run", admin, id), "exit status 1", "invalid_grant")
 	}
-	n.Arrives(admin, "Subject: Problem fetching mail from old", "Sign in again")
-	harness.WantAll(t, text(v.Ask(fetchingPage)), "Sign in again")
+	n.Arrives(admin, "Subject: Problem fetching mail from old", "Log in again")
+	harness.WantAll(t, text(v.Ask(fetchingPage)), "Log in again")
 	harness.WantAll(t, n.Outcome("doctor", "--offline"), "1 of 1 with a problem")
 	harness.WantAll(t, n.Last(1<<20), "ready")
 }

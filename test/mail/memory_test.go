@@ -195,7 +195,7 @@ func TestHeaviestRequests(t *testing.T) {
 				return
 			}
 		}
-		n.Wait("all web hooks", func() bool { return int(called.Load()) >= hooksEach*len(users) })
+		n.Wait("all webhooks", func() bool { return int(called.Load()) >= hooksEach*len(users) })
 	})
 }
 

@@ -30,7 +30,7 @@ const (
 	slowClient   = "127.0.2.2"
 )
 
-// verdictWorld is a node among mocks of the DNS, clamd, rspamd, a web hook and another mail server.
+// verdictWorld is a node among mocks of the DNS, clamd, rspamd, a webhook and another mail server.
 type verdictWorld struct {
 	*harness.Node
 	far   *harness.Sink
@@ -180,7 +180,7 @@ senders."block.example".block = ["far.example"]
 senders."refuse.example".reject = ["far.example"]
 `
 
-// recordingApp reports each message that it gets to the web hook at URL.
+// recordingApp reports each message that it gets to the webhook at URL.
 const recordingApp = `export default {
   async email(message) { await fetch('URL/app/' + message.to, {method: 'POST', body: message.headers.get('subject')}) },
 }`

@@ -20,7 +20,7 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// hookReceiver keeps the verified events of one web hook. It answers its third request only when the
+// hookReceiver keeps the verified events of one webhook. It answers its third request only when the
 // caller has gone, as it does all requests for /slow.
 type hookReceiver struct {
 	t        *testing.T

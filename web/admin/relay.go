@@ -6,7 +6,7 @@ import (
 	"trivet/storage"
 )
 
-// relayActions are the forms for relaying without a login: local devices, trusted relays, and
+// relayActions are the forms for relaying without a login: local devices, gateways, and
 // domains for which this server is a backup MX.
 var relayActions = map[string]action{
 	"device-add": {op: "device.add", input: func(_ *call, f form) (any, error) {

@@ -1,4 +1,4 @@
-// Package automation has the pages on which users manage their web hooks and scheduled queries.
+// Package automation has the pages on which users manage their webhooks and scheduled queries.
 package automation
 
 import (
@@ -75,7 +75,7 @@ type request struct {
 	visit *web.Visit
 
 	Refusal, Detail string
-	Secret          string // of a web hook, just made
+	Secret          string // of a webhook, just made
 }
 
 func (r *request) text(name string) string { return strings.TrimSpace(r.http.PostFormValue(name)) }

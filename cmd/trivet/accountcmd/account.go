@@ -94,13 +94,13 @@ func (a accountWithPassword) text(what string) func(io.Writer) {
 func (c accountCommands) accountAddCommand() *cobra.Command {
 	var account storage.NewAccount
 	var quota config.Size
-	cmd := cli.Command("add ADDRESS", "Create an account with its mailboxes", 1, 1, nil)
+	cmd := cli.Command("add ADDRESS", "Create an account with its folders", 1, 1, nil)
 	fromStdin := cli.PasswordFlag(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&account.Name, "name", "", "display name")
 	flags.BoolVar(&account.Admin, "admin", false, "may administer this system")
 	flags.BoolVar(&account.Service, "service", false,
-		"for a program: no mailboxes, gets no mail, logs in for SQL only")
+		"for a program: no mailbox, gets no mail, logs in for SQL only")
 	flags.Var(&quota, "quota", "bytes of mail the account may keep; 0: unlimited")
 	flags.Int64Var(&account.QuotaMessages, "quota-messages", 0,
 		"messages the account may keep; 0: unlimited")

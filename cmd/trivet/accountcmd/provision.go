@@ -65,7 +65,7 @@ func printRenamed(w io.Writer, r manage.Rename) {
 }
 
 func apiCommand(c *cli.Invocation) *cobra.Command {
-	token := cli.Group("token", "Tokens of the provisioning API")
+	token := cli.Group("token", "API tokens for provisioning")
 	token.AddCommand(
 		cli.Declared(c, provision.AddToken, func(w io.Writer, t provision.Issued) {
 			fmt.Fprintf(w, "token (shown only now): %s\n", t.Secret)

@@ -15,7 +15,7 @@ import (
 
 // Command returns `trivet alert`.
 func Command(c *cli.Invocation) *cobra.Command {
-	group := cli.Group("alert", "Alerts by mail, web hook and push")
+	group := cli.Group("alert", "Alerts by mail, webhook and push")
 	group.AddCommand(
 		cli.Declared(c, alerts.Set, printStatus),
 		cli.Declared(c, alerts.Show, printStatus),
@@ -30,7 +30,7 @@ func joinOrNone(names ...string) string { return cmp.Or(strings.Join(names, ", "
 
 func printStatus(w io.Writer, s alerts.Status) {
 	fmt.Fprintf(w, "administrators\t%s\n", joinOrNone(s.Administrators...))
-	fmt.Fprintf(w, "mail\t%s\nweb hook\t%s\npush\t%t\n",
+	fmt.Fprintf(w, "mail\t%s\nwebhook\t%s\npush\t%t\n",
 		joinOrNone(s.Mail...), joinOrNone(s.Webhook), s.Push)
 	fmt.Fprintf(w, "muted\t%s\ntime server\t%s\nnetwork checks\t%t\nchecked every\t%s\nfiring\t%d\n",
 		joinOrNone(s.Mute...), joinOrNone(s.NTP), s.Network, s.Every, len(s.Firing))

@@ -1,4 +1,4 @@
-// Package automationcmd has the commands for web hooks and scheduled queries.
+// Package automationcmd has the commands for webhooks and scheduled queries.
 package automationcmd
 
 import (

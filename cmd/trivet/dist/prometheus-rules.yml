@@ -103,7 +103,7 @@ groups:
         expr: max by (job) (trivet_alerts{kind="automation"}) > 0
         labels: {severity: warning}
         annotations:
-          summary: A web hook, an outbox, a schedule, a script or fetching fails
+          summary: A webhook, an outbox, a schedule, a script or fetching fails
           description: "'trivet alert show' says what to do."
       - alert: TrivetAccount
         expr: max by (job) (trivet_alerts{kind="account"}) > 0

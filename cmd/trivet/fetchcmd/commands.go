@@ -17,7 +17,7 @@ import (
 
 // Command returns `trivet fetch`.
 func Command(c *cli.Invocation) *cobra.Command {
-	clients := cli.Group("client", "OAuth clients by which users sign in to import or fetch mail")
+	clients := cli.Group("client", "OAuth clients by which users log in to import or fetch mail")
 	clients.AddCommand(
 		cli.Declared(c, fetching.SetClient, printClients),
 		cli.Declared(c, fetching.ListClients, printClients),

@@ -12,14 +12,14 @@ import (
 )
 
 func (c flowCommands) gatewayCommand() *cobra.Command {
-	gateway := cli.Group("gateway", "Trusted relays: gateways and backup MX hosts in front of this system")
+	gateway := cli.Group("gateway", "Gateways: trusted servers in front of this one, such as a filter or a backup MX")
 	gateway.AddCommand(
 		cli.DeclaredAs[outbound.Gateway](c.Invocation, "gateway.add", "add NETWORK",
-			"Trust a relay, and judge its mail by the hop before it", printNewGateway),
+			"Trust a gateway, and judge its mail by the hop before it", printNewGateway),
 		cli.DeclaredAs[control.Nothing](c.Invocation, "gateway.list", "list",
-			"List the trusted relays", printGateways),
+			"List the gateways", printGateways),
 		cli.DeclaredAs[control.Named](c.Invocation, "gateway.remove", "remove NETWORK",
-			"Stop trusting a relay", cli.PrintRemoved))
+			"Stop trusting a gateway", cli.PrintRemoved))
 	return gateway
 }
 

@@ -19,7 +19,7 @@ import (
 )
 
 func (c flowCommands) routeCommand() *cobra.Command {
-	route := cli.Group("route", "Smarthosts: where mail goes instead of the domain's MX")
+	route := cli.Group("route", "Routes to smarthosts: where mail goes instead of the domain's MX")
 	route.AddCommand(c.routeSetCommand(),
 		cli.DeclaredAs[control.Nothing](c.Invocation, "route.list", "list",
 			"List the routes", printRoutes),
@@ -30,7 +30,7 @@ func (c flowCommands) routeCommand() *cobra.Command {
 
 func (c flowCommands) routeSetCommand() *cobra.Command {
 	cmd := cli.Command("set DOMAIN HOST[:PORT]",
-		"Send mail for a domain, or for * all others, through a relay (smarthost)", 2, 2, nil)
+		"Send mail for a domain, or for * all others, through a smarthost", 2, 2, nil)
 	var in outbound.NewRoute
 	flags := cmd.Flags()
 	flags.BoolVar(&in.Sender, "sender", false,

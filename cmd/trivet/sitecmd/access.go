@@ -32,7 +32,7 @@ func (c siteCommands) grantCommand() *cobra.Command {
 func (c siteCommands) tokenCommand() *cobra.Command {
 	add := cli.DeclaredAs[newToken](c.Invocation, "site.token.add", "add NAME LABEL",
 		"Create a token, and show it once", func(w io.Writer, t sites.Token) { fmt.Fprintln(w, t.Secret) })
-	group := cli.Group("token", "Tokens that can deploy to one site and nothing else")
+	group := cli.Group("token", "Deploy tokens: each can deploy to one site and nothing else")
 	group.AddCommand(add,
 		cli.DeclaredAs[tokenLabel](c.Invocation, "site.token.remove", "remove NAME LABEL",
 			"Revoke a token", printRevokedToken))

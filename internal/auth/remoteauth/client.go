@@ -134,4 +134,4 @@ func (c *Client) keep(token *oauth2.Token, err error) error {
 // SignInRequired is the error for a login that the user must first allow at the provider.
 type SignInRequired struct{ URL string }
 
-func (SignInRequired) Error() string { return "sign in at the provider first" }
+func (SignInRequired) Error() string { return "log in at the provider first" }

@@ -72,7 +72,7 @@ func isSecure(address string) bool {
 		(u.Scheme == "https" || u.Scheme == "http" && net.ParseIP(u.Hostname()).IsLoopback())
 }
 
-// NeedsUser reports whether a user must sign in before the client can get tokens.
+// NeedsUser reports whether a user must log in before the client can get tokens.
 func (c Credentials) NeedsUser() bool {
 	return c.RefreshToken == "" && c.PrivateKey == "" &&
 		(c.ClientSecret == "" || c.DeviceURL != "" || c.isGoogle())

@@ -18,13 +18,13 @@ func ReadFile(path string) (Credentials, error) {
 	return Parse(file)
 }
 
-// SignInAtTerminal has the user of a command sign in, if the credentials need that.
+// SignInAtTerminal has the user of a command log in, if the credentials need that.
 func (c *Client) SignInAtTerminal(ctx context.Context, terminal io.Writer) error {
 	if !c.NeedsUser() {
 		return nil
 	}
 
 	return c.SignInOnDevice(ctx, func(url, code string) {
-		fmt.Fprintln(terminal, printable.Escape("To sign in, open "+url+" and enter the code "+code))
+		fmt.Fprintln(terminal, printable.Escape("To log in, open "+url+" and enter the code "+code))
 	})
 }

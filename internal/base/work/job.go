@@ -25,7 +25,7 @@ const (
 // Job describes one kind of background work. It has either Run or Tasks. Their context ends when
 // the node stops, when it loses the leadership that the job needs, or when the job is held.
 type Job struct {
-	Name      string // follows "cannot" in the log, such as "deliver web hooks"
+	Name      string // follows "cannot" in the log, such as "deliver webhooks"
 	Effect    Effect
 	EveryNode bool // otherwise only the leader runs the job
 

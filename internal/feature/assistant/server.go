@@ -59,7 +59,7 @@ func (r refusal) Error() string { return r.text }
 var (
 	errOff   = refusal{http.StatusNotFound, "assistants are off; ask the administrator to run 'trivet assistant on'"}
 	errNoTLS = refusal{http.StatusForbidden, "use https"}
-	errLogin = refusal{http.StatusUnauthorized, "sign in with OAuth, or send a token from /account/assistants as 'Authorization: Bearer TOKEN'"}
+	errLogin = refusal{http.StatusUnauthorized, "log in with OAuth, or send a token from /account/assistants as 'Authorization: Bearer TOKEN'"}
 	errBusy  = refusal{http.StatusTooManyRequests, "too many of this account's calls are running; wait for their results"}
 	errBody  = refusal{http.StatusRequestEntityTooLarge, "send a complete request of at most 64 KiB"}
 	errBatch = refusal{http.StatusBadRequest, "send one message in each request, not a batch"}

@@ -28,7 +28,7 @@ const growth = 24
 // unknownRows tells a receiver to read the database again.
 const unknownRows = `[{"op":"unknown"}]`
 
-var errDenied = errors.New("the database has been dropped, or the owner of the web hook may no longer read it")
+var errDenied = errors.New("the database has been dropped, or the owner of the webhook may no longer read it")
 
 // awaitPayload is like payload, but waits for memory without a limit: a busy node is no failure of the
 // receiver. Only the memory of the result stays reserved.

@@ -57,7 +57,7 @@ type Config struct {
 	Notify func(context.Context, state.Hook) error
 }
 
-// Service manages and delivers web hooks.
+// Service manages and delivers webhooks.
 type Service struct {
 	Config
 	client *http.Client
@@ -84,7 +84,7 @@ type Request struct {
 var validName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,62}$`)
 
 func invalid(format string, args ...any) error {
-	return &storage.Error{Op: "web hook", Kind: storage.KindInvalid, Err: fmt.Errorf(format, args...)}
+	return &storage.Error{Op: "webhook", Kind: storage.KindInvalid, Err: fmt.Errorf(format, args...)}
 }
 
 func (r Request) check() error {

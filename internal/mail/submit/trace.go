@@ -33,7 +33,7 @@ func (t *Transaction) traceFields(now time.Time, c *messageCopy) []byte {
 
 	add("by ", t.service.cfg.Hostname, " with ", t.source.Protocol, " id ", t.id)
 	if t.source.Gateway.IsValid() {
-		add("\r\n\t(through the trusted relay ", t.source.Gateway.String(), ")")
+		add("\r\n\t(through the gateway ", t.source.Gateway.String(), ")")
 	}
 
 	// With several recipients, naming one would reveal it to the others.

@@ -30,7 +30,7 @@ type Source struct {
 	Helo     string     // the name that the client gave
 	Protocol string     // for the "with" clause of Received
 	Cipher   string     // the TLS cipher suite; empty: no TLS
-	Gateway  netip.Addr // the trusted relay through which the client has sent; zero: none
+	Gateway  netip.Addr // the gateway through which the client has sent; zero: none
 }
 
 // Sender is the envelope sender, with the options that apply to the whole message.
@@ -95,7 +95,7 @@ func (s *Service) Begin(
 	return t, nil
 }
 
-// SetSource replaces the source, once the message shows who has sent it through a trusted relay.
+// SetSource replaces the source, once the message shows who has sent it through a gateway.
 func (t *Transaction) SetSource(source Source) { t.source = source }
 
 // store delivers the copies of a message. A retry takes the id of the transaction that it repeats.

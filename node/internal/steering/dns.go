@@ -137,7 +137,7 @@ func (s survey) obstacles() (steps []string) {
 		steps = append(steps, stepProvider)
 	}
 	for _, ip := range s.proxied {
-		steps = append(steps, fmt.Sprintf("the record of %s is proxied, so mail clients cannot connect; "+
+		steps = append(steps, fmt.Sprintf("the record of %s is proxied, so mail programs cannot connect; "+
 			"set it to \"DNS only\" at the provider", ip))
 	}
 	for _, ip := range s.published {

@@ -24,7 +24,7 @@ var (
 	Status = control.Spec[control.Nothing, Endpoint]{Name: "assistant.status",
 		Summary: "Show whether assistants are allowed, and their URL"}
 	Add = control.Spec[NewToken, Token]{Name: "assistant.add", Args: "ADDRESS NAME",
-		Summary: "Make a token for an assistant that does not sign in through a browser"}
+		Summary: "Make a token for an assistant that does not log in through a browser"}
 	List = control.Spec[Account, []assistant.Assistant]{Name: "assistant.list", Args: "ADDRESS",
 		Summary: "List the assistants of an account"}
 	Show = control.Spec[Ref, Details]{Name: "assistant.show", Args: "ADDRESS ID",

@@ -55,7 +55,7 @@ func (s *Store) Backlog(ctx context.Context, k Key, limit int) (list []Event, _ 
 			return true
 		}, k.Account, k.ID, limit)
 	})
-	return list, engine.ReadError("read the backlog of a web hook", err)
+	return list, engine.ReadError("read the backlog of a webhook", err)
 }
 
 // ChangedRows returns the rows of a version as JSON, or nil if the change feed does not have them.

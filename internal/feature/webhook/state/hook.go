@@ -14,7 +14,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// MaxHooks limits the web hooks of one account.
+// MaxHooks limits the webhooks of one account.
 const MaxHooks = 10
 
 // LongestWait is the longest time between two attempts.
@@ -66,7 +66,7 @@ type Status struct {
 	Notice   string `cbor:"5,keyasint,omitempty" json:"-"` // a problem that the owner is yet to be told of
 }
 
-// Hook is a web hook. Its JSON has no secret.
+// Hook is a webhook. Its JSON has no secret.
 type Hook struct {
 	Address string `json:"address"` // of the owner
 	Settings
@@ -98,7 +98,7 @@ type Change struct {
 func (b Change) Layout() uint8 { return Settings{NoAttachments: b.NoAttachments != nil}.Layout() }
 
 func errNoHook() error {
-	return engine.Fail("find the web hook", engine.KindNotFound, "see 'trivet webhook list'")
+	return engine.Fail("find the webhook", engine.KindNotFound, "see 'trivet webhook list'")
 }
 
 // Named returns one hook of an account.
@@ -170,7 +170,7 @@ func scanHook(st *sqlite.Stmt) Hook {
 func (s *Store) Add(ctx context.Context, h Settings) error { return s.engine.Decide(ctx, kindAdd, h) }
 
 func applyAdd(t *engine.Tx, b Settings) (any, error) {
-	const op = "add the web hook"
+	const op = "add the webhook"
 	if err := t.RefuseIf(
 		engine.Fail(op, engine.KindTooLarge, fmt.Sprintf("an account can have %d; remove one", MaxHooks)),
 		"SELECT 1 FROM webhook WHERE account_id = ? LIMIT 1 OFFSET ?", b.Account, MaxHooks-1); err != nil {

@@ -1,4 +1,4 @@
-// Package state is the part of the replicated state for web hooks: their settings, their backlogs
+// Package state is the part of the replicated state for webhooks: their settings, their backlogs
 // and their logs. An event joins a backlog in the command that causes it.
 package state
 
@@ -9,9 +9,9 @@ import (
 	"trivet/storage/engine"
 )
 
-const changed engine.Topic = "web hooks"
+const changed engine.Topic = "webhooks"
 
-// Store reads and changes web hooks.
+// Store reads and changes webhooks.
 type Store struct {
 	engine *engine.Engine
 	// Work advances when there may be something to deliver.
@@ -64,7 +64,7 @@ var tables = []engine.Table{
 	{Rank: 672, Name: "webhook_attempt", Key: "account_id, webhook_id, id", OfAccount: true, Bulk: true},
 }
 
-var recounts = []string{`SELECT 'web hook ' || id || ': pending ' || pending FROM webhook h WHERE pending <>
+var recounts = []string{`SELECT 'webhook ' || id || ': pending ' || pending FROM webhook h WHERE pending <>
 	(SELECT count(*) FROM webhook_event WHERE account_id = h.account_id AND webhook_id = h.id)`}
 
 var commands engine.Commands
