@@ -1,11 +1,16 @@
 # Measurements. They need a quiet machine; docs/performance.md has their results.
 
-.PHONY: bench benchcluster benchrelease benchencryption benchimap benchjmap benchdav benchoutbox benchsql benchreports benchviews benchapps benchsites scale eval-spam prior
+.PHONY: bench benchpeers benchoffice benchcluster benchrelease benchencryption benchimap benchjmap benchdav benchoutbox benchsql benchreports benchviews benchapps benchsites scale eval-spam prior
 
-bench: build benchcluster ## measure beside the peers that are installed, then the whole system and the packages
-	$(LONG) '^TestBench(Peers|Reports)$$' ./test/bench
+bench: benchpeers benchreports benchcluster ## measure beside the peers that are installed, then the whole system and the packages
 	$(TEST) -run '^$$' -bench . ./test/bench
 	$(TEST) -run '^$$' -bench . -benchmem $(PACKAGES)
+
+benchpeers: build ## measure beside Postfix, Dovecot, PostgreSQL and, if TRIVET_BENCH_RQLITED names its server, rqlite
+	$(LONG) '^TestBenchPeers$$/$(ONLY)' ./test/bench
+
+benchoffice: build ## measure what a busy hour of 10, 100 and 1,000 people costs
+	$(LONG) '^TestBenchOffice$$' ./test/bench
 
 benchcluster: build ## measure three nodes beside PostgreSQL with synchronous standbys: ONLY=near, far or tasks
 	TRIVET_BENCH_ROUNDS=$${TRIVET_BENCH_ROUNDS:-3} $(LONG) '^TestBenchThreeNodes$$/$(ONLY)' ./test/bench

@@ -21,15 +21,11 @@ func TestIdleBrowsers(t *testing.T) {
 		streams = make([]*bufio.Reader, 10_000)
 	}
 	n, _ := harness.NewTLSNode(t, "--resolver", "off")
-	newTransport := func() *http.Transport {
-		return &http.Transport{ForceAttemptHTTP2: true, TLSHandshakeTimeout: patience,
-			TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
-	}
 	admin := n.Caller(t)
-	admin.URL, admin.Client.Transport = "https://"+n.At("https"), newTransport()
+	admin.URL, admin.Client.Transport = "https://"+n.At("https"), newBrowserTransport()
 	admin.Enter("admin", password)
 	for i := range streams {
-		browser := http.Client{Jar: admin.Client.Jar, Transport: newTransport(), Timeout: 5 * patience}
+		browser := http.Client{Jar: admin.Client.Jar, Transport: newBrowserTransport(), Timeout: 5 * patience}
 		defer browser.CloseIdleConnections()
 		response, err := browser.Get(admin.URL + "/mail/events")
 		if err != nil || response.StatusCode != http.StatusOK || response.ProtoMajor != 2 {
@@ -50,6 +46,12 @@ func TestIdleBrowsers(t *testing.T) {
 	if peak >= 1024 {
 		t.Error("that is more than 1 GiB")
 	}
+}
+
+// newBrowserTransport returns a transport with a connection of its own, by TLS and HTTP/2.
+func newBrowserTransport() *http.Transport {
+	return &http.Transport{ForceAttemptHTTP2: true, TLSHandshakeTimeout: patience,
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 }
 
 func awaitEvent(stream *bufio.Reader, name string) error {

@@ -18,11 +18,10 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// TestBenchPeers prints the table of docs/performance.md: each load on Trivet and on a peer, in
-// turns. It runs only under `make bench`, and skips
-// the peers that are not installed.
+// TestBenchPeers prints the comparisons of docs/performance.md: each load on Trivet and on a peer, in turns.
+// It skips the peers that are not installed.
 func TestBenchPeers(t *testing.T) {
-	need.Long(t, "make bench")
+	need.Long(t, "make benchpeers")
 	fmt.Println("| | Trivet | peer | ratio | lowest, highest | processors busy with Trivet |")
 	t.Run("Postfix", besidePostfix)
 	t.Run("Cluster", besideOneNode)
