@@ -50,8 +50,7 @@ func TestTextsUseGlossaryNames(t *testing.T) {
 		}
 	}
 
-	// These pages are not part of the manual. Texts with a key "words.…" are synonyms for the search.
-	exempt := map[string]bool{"performance.md": true, "testing.md": true}
+	// Texts with a key "words.…" are synonyms for the search.
 	for _, pattern := range []string{"docs/*.md", "docs/*/*.md", "web/messages/*en.json"} {
 		names, err := filepath.Glob("../../" + pattern)
 		if len(names) == 0 {
@@ -64,7 +63,7 @@ func TestTextsUseGlossaryNames(t *testing.T) {
 				t.Fatal(err)
 			}
 			for line := range strings.Lines(string(text)) {
-				if !exempt[filepath.Base(name)] && !strings.Contains(line, `"words.`) {
+				if !strings.Contains(line, `"words.`) {
 					check(name, line)
 				}
 			}

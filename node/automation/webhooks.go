@@ -144,5 +144,5 @@ func (p *Part) removeHook(ctx context.Context, in hookName) (control.Removed, er
 	if err == nil {
 		err = p.replica.Store.Webhooks.Remove(ctx, h.Key)
 	}
-	return control.Removed{Removed: "the webhook " + in.Name}, err
+	return control.Removed{Removed: "the web hook " + in.Name}, err // the released JSON
 }
