@@ -189,10 +189,10 @@ func (c *comparison) allowance(session int, waiters []int) string {
 	switch {
 	case want == "error 40P01":
 		return "a deadlock has another victim, or none"
-	case resumed && len(waiters) > 1 && !isError(got) && (want != "error 40001" || got == stillWaits),
+	case resumed && len(waiters) > 1 && !isRefusal(got) && (want != "error 40001" || got == stillWaits),
 		resumed && len(waiters) > 1 && isViolation(got) && want == stillWaits:
 		return "several waiters resume in another order"
-	case resumed && !isError(got) && (lostItsRow || strings.Contains(sql, "(SELECT")):
+	case resumed && !isRefusal(got) && (lostItsRow || strings.Contains(sql, "(SELECT")):
 		return "a statement starts again after a wait"
 	case (want == stillWaits || got == stillWaits && !strings.Contains(sql, plainRead)) && c.timesSent(plainRead) > 0 && c.timesSent("ALTER") > 0:
 		return "plain readers take no lock"
@@ -201,11 +201,11 @@ func (c *comparison) allowance(session int, waiters []int) string {
 	case isViolation(want) && (got == stillWaits || got == "error 40P01"),
 		want == stillWaits && isViolation(got) && c.timesSent("DELETE FROM cart") > 0:
 		return "of a lock and a violation, the other is noticed first"
-	case !isError(got) && got != stillWaits && slices.ContainsFunc(waiters, c.waitsWithRows):
+	case !isRefusal(got) && got != stillWaits && slices.ContainsFunc(waiters, c.waitsWithRows):
 		return "a waiter's rows give way to those that it waits for"
-	case !isError(got) && got != stillWaits && c.peerLocksMore(want):
+	case !isRefusal(got) && got != stillWaits && c.peerLocksMore(want):
 		return "PostgreSQL locks more than it documents"
-	case want == stillWaits && (got == "COMMIT" || resumed && !isError(got)) && strings.Contains(c.rows, "seat"):
+	case want == stillWaits && (got == "COMMIT" || resumed && !isRefusal(got)) && strings.Contains(c.rows, "seat"):
 		return "the writer of a deferred key does not wait for a later one"
 	case c.levels[session] == readCommitted:
 		return ""
@@ -244,13 +244,17 @@ func (c *comparison) snapshotAllowance(session int, got, want string) string {
 		return "a serializable snapshot advances"
 	case c.changesKeys && (got == conflict || isViolation(got) || got == "COMMIT" && isError(want)):
 		return "keys are checked against the snapshot, and deferred ones against the present rows"
-	case want == conflict && !isError(got) && strings.Contains(c.last(session).sql, "SKIP LOCKED"):
+	case want == conflict && !isRefusal(got) && strings.Contains(c.last(session).sql, "SKIP LOCKED"):
 		return "a locked row is skipped although it has changed"
 	case got == conflict && redefines:
 		return "the schema is that of the snapshot"
 	}
 	return ""
 }
+
+// isRefusal reports whether a result is an error of the server. A function's RAISE is its answer to the rows that it
+// has read, and differs whenever its return value would.
+func isRefusal(result string) bool { return isError(result) && result != "error P0001" }
 
 func isViolation(result string) bool { return strings.HasPrefix(result, "error 23") }
 
