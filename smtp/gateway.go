@@ -10,14 +10,14 @@ import (
 	"trivet/internal/mail/submit"
 )
 
-// gateways are the networks of trusted relays.
+// gateways are the networks of the trusted servers in front of this one.
 type gateways []netip.Prefix
 
 func (g gateways) contain(ip netip.Addr) bool {
 	return slices.ContainsFunc(g, func(network netip.Prefix) bool { return network.Contains(ip) })
 }
 
-// gatewaysOf returns all trusted relays if a client is one of them, and otherwise nil.
+// gatewaysOf returns all gateways if a client is one of them, and otherwise nil.
 func (s *Server) gatewaysOf(client netip.Addr) (gateways, error) {
 	if s.cfg.Gateways == nil {
 		return nil, nil
@@ -31,7 +31,7 @@ func (s *Server) gatewaysOf(client netip.Addr) (gateways, error) {
 }
 
 // guard returns the guard for a connection. trusted comes from [Server.gatewaysOf], and is nil unless
-// the client is a trusted relay. Such a relay is not blamed for what it passes on.
+// the client is a gateway. A gateway is not blamed for what it passes on.
 func (s *Server) guard(trusted gateways) Guard {
 	if trusted != nil {
 		return noGuard{}
@@ -39,7 +39,7 @@ func (s *Server) guard(trusted gateways) Guard {
 	return s.cfg.Guard
 }
 
-// lookBehindGateway makes the hop before a trusted relay the session's client, until Data returns. The
+// lookBehindGateway makes the hop before a gateway the session's client, until Data returns. The
 // reply is nil unless that client is banned.
 func (s *session) lookBehindGateway(m *submit.Message) *reply {
 	if s.gateways == nil {

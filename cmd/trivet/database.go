@@ -19,7 +19,7 @@ import (
 	"trivet/storage"
 )
 
-// databaseCommands are the commands for databases and API tokens.
+// databaseCommands are the commands for databases and their tokens.
 type databaseCommands struct{ *cli.Invocation }
 
 func (c databaseCommands) databaseCommand() *cobra.Command {

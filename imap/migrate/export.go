@@ -77,7 +77,7 @@ func (ex *exporting) run(ctx context.Context) error {
 			name = all.uses[storage.UseJunk]
 		}
 		if all.ids[name] == "" {
-			return &storage.Error{Op: "export " + given, Kind: storage.KindNotFound, Hint: "there is no such mailbox"}
+			return &storage.Error{Op: "export " + given, Kind: storage.KindNotFound, Hint: "there is no such folder"}
 		}
 		names = append(names, name)
 	}

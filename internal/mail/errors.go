@@ -9,7 +9,7 @@ import (
 // Errors that callers tell apart with [errors.Is]. Each is a [storage.Error] with a kind.
 var (
 	// ErrNoMailbox is also returned for a mailbox that exists and that the user may not read.
-	ErrNoMailbox = newError(storage.KindNotFound, "there is no such mailbox")
+	ErrNoMailbox = newError(storage.KindNotFound, "there is no such folder")
 	ErrNoMessage = newError(storage.KindNotFound, "the message was moved or deleted")
 	ErrDenied    = newError(storage.KindDenied,
 		"you lack the right to do this in the mailbox; ask its owner")

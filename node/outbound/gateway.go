@@ -10,7 +10,7 @@ import (
 	"trivet/node/control"
 )
 
-// Gateway is the address or network of a trusted relay.
+// Gateway is the address or network of a trusted server in front of this one.
 type Gateway struct {
 	Network string `json:"network"`
 }
@@ -51,7 +51,7 @@ func (s *Sender) listGateways(ctx context.Context, _ control.Nothing) ([]Gateway
 }
 
 // AskShared implements [smtp.Config.AskShared]. A recipient that the other server itself hands over,
-// as a trusted relay, is in neither place.
+// as a gateway, is in neither place.
 func (s *Sender) AskShared(ctx context.Context, recipient string, client netip.Addr) *submit.Error {
 	q := s.Queue()
 	networks, err := s.Store.Gateways(ctx)

@@ -51,7 +51,7 @@ func applyCreateDomain(t *engine.Tx, b Named) (any, error) {
 		err = engine.Fail("create domain "+b.Name, engine.KindExists, "see 'trivet domain list'")
 	}
 	if err == nil {
-		// A hosted domain no longer needs a secondary MX entry.
+		// A hosted domain no longer needs a backup MX entry.
 		_, err = t.DB.Exec("DELETE FROM secondary WHERE domain = ?", b.Name)
 	}
 	return nil, err

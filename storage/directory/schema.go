@@ -96,7 +96,7 @@ var schema = []engine.Step{
 	{Version: 34, SQL: []string{
 		`CREATE TABLE device (network TEXT PRIMARY KEY, account_id INTEGER NOT NULL) STRICT, WITHOUT ROWID`,
 	}},
-	// Domains for which this system is a secondary MX. everybody accepts all recipients without
+	// Domains for which this system is a backup MX. everybody accepts all recipients without
 	// asking the primary MX.
 	{Version: 35, SQL: []string{
 		`CREATE TABLE secondary (domain TEXT PRIMARY KEY, everybody INTEGER NOT NULL) STRICT, WITHOUT ROWID`,

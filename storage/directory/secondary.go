@@ -9,10 +9,10 @@ import (
 	"trivet/storage/engine"
 )
 
-// MaxSecondaries bounds the domains for which this system is a secondary MX.
+// MaxSecondaries bounds the domains for which this system is a backup MX.
 const MaxSecondaries = 1000
 
-// Secondary is a domain hosted elsewhere for which this system is a secondary MX.
+// Secondary is a domain hosted elsewhere for which this system is a backup MX.
 type Secondary struct {
 	Domain string `json:"domain"`
 	// Everybody accepts all recipients. Otherwise the primary MX is asked, if it is reachable.
@@ -25,7 +25,7 @@ type setSecondary struct {
 	Remove    bool   `cbor:"3,keyasint,omitempty"`
 }
 
-// SetSecondary makes this system a secondary MX for a domain hosted elsewhere.
+// SetSecondary makes this system a backup MX for a domain hosted elsewhere.
 func (s *Store) SetSecondary(ctx context.Context, d Secondary) error {
 	domain, err := CanonicalDomain(d.Domain)
 	if err != nil {
@@ -52,7 +52,7 @@ func (s *Store) Secondaries(ctx context.Context) ([]Secondary, error) {
 		})
 }
 
-// SecondaryFor returns the secondary MX settings for a domain, or an error of KindNotFound.
+// SecondaryFor returns the backup MX settings for a domain, or an error of KindNotFound.
 func (s *Store) SecondaryFor(ctx context.Context, domain string) (Secondary, error) {
 	d := Secondary{Domain: domain}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {

@@ -34,23 +34,23 @@ func CanonicalMailbox(name string) (string, error) {
 	if name == "" || len(name) > MaxMailboxName {
 		return "",
 			engine.Fail(op, engine.KindInvalid,
-				fmt.Sprintf("a mailbox name must have 1 to %d bytes", MaxMailboxName))
+				fmt.Sprintf("a folder name must have 1 to %d bytes", MaxMailboxName))
 	}
 	if strings.ContainsFunc(name, func(r rune) bool {
 		return unicode.IsControl(r) || r == '%' || r == '*' || r == '\u2028' || r == '\u2029'
 	}) {
 		return "",
-			engine.Fail(op, engine.KindInvalid, "a mailbox name must not contain control characters, % or *")
+			engine.Fail(op, engine.KindInvalid, "a folder name must not contain control characters, % or *")
 	}
 	levels := strings.Split(name, Delimiter)
 	if len(levels) > MaxMailboxLevels {
 		return "",
 			engine.Fail(op, engine.KindInvalid,
-				fmt.Sprintf("a mailbox name can have at most %d levels", MaxMailboxLevels))
+				fmt.Sprintf("a folder name can have at most %d levels", MaxMailboxLevels))
 	}
 	for _, l := range levels {
 		if l == "" {
-			return "", engine.Fail(op, engine.KindInvalid, "a mailbox name must not have an empty level")
+			return "", engine.Fail(op, engine.KindInvalid, "a folder name must not have an empty level")
 		}
 	}
 	if strings.EqualFold(levels[0], Inbox) {
@@ -203,7 +203,7 @@ func mailboxID(t *engine.Tx, op string, account int64, name string) (int64, erro
 	found, err := t.DB.Row("SELECT id FROM mailbox WHERE account_id = ? AND name = ?",
 		func(st *sqlite.Stmt) { id = st.ColumnInt64(0) }, account, name)
 	if err == nil && !found {
-		err = engine.Fail(op, engine.KindNotFound, "there is no such mailbox")
+		err = engine.Fail(op, engine.KindNotFound, "there is no such folder")
 	}
 	return id, err
 }
@@ -331,7 +331,7 @@ func applyDeleteMailbox(t *engine.Tx, b mailboxName) (any, error) {
 		}
 		if children {
 			return nil,
-				engine.Fail(op, engine.KindHasChildren, "delete the mailboxes below it first")
+				engine.Fail(op, engine.KindHasChildren, "delete the folders below it first")
 		}
 	}
 	t.Touch(id, b.Account)
@@ -385,10 +385,10 @@ func applyRenameMailbox(t *engine.Tx, b renameMailbox) (any, error) {
 		return nil, err
 	}
 	if taken {
-		return nil, engine.Fail(op, engine.KindExists, "a mailbox with the new name already exists")
+		return nil, engine.Fail(op, engine.KindExists, "a folder with the new name already exists")
 	}
 	if strings.HasPrefix(b.To, b.From+Delimiter) && b.From != Inbox {
-		return nil, engine.Fail(op, engine.KindInvalid, "a mailbox cannot be moved below itself")
+		return nil, engine.Fail(op, engine.KindInvalid, "a folder cannot be moved below itself")
 	}
 	if err := createSuperiors(t, b.Account, b.To); err != nil {
 		return nil, err

@@ -74,7 +74,7 @@ func TestSpamNamesJunkUnlessAFolderHasThatName(t *testing.T) {
 	backup := t.TempDir()
 	n.BackUp(backup)
 	n.Refuses("restore "+backup+" --account "+ann+" --folder spam", "not found")
-	n.Refuses("export mbox "+t.TempDir()+"/out --account "+ann+" --mailbox spam", "no such mailbox")
+	n.Refuses("export mbox "+t.TempDir()+"/out --account "+ann+" --mailbox spam", "no such folder")
 }
 
 func TestRestoreByIdentity(t *testing.T) {

@@ -177,7 +177,7 @@ func smarthostIsKnown(t *testing.T, w *harness.World, n *harness.Node) {
 	}
 }
 
-// TestWhoMaySend: devices without login, a secondary MX, and IPv6 without a reverse name.
+// TestWhoMaySend: devices without login, a backup MX, and IPv6 without a reverse name.
 func TestWhoMaySend(t *testing.T) {
 	t.Parallel()
 	w := harness.NewWorld(t)

@@ -27,7 +27,7 @@ var (
 	withLogin = regexp.MustCompile(`(?i)^\)?\s*by\s+\S+\s+with\s+(E|UTF8)SMTPS?A\s`)
 )
 
-// BeforeRelays returns the client from which trusted relays have got a message, given the header that
+// BeforeRelays returns the client from which gateways have got a message, given the header that
 // the last of them has sent. It reports false if the message began at a relay, if a user has logged
 // in there, or if a relay's field is not understood. It reads no field that the client could write.
 func BeforeRelays(header []byte, trusted func(netip.Addr) bool) (Client, bool) {
