@@ -15,7 +15,7 @@ var stopWords = strings.Fields(`
 	a able about after again already also although am an and any anyone anything are aren as at be because been before
 	being best better between both but by can certain configure could d did didn do does doesn don during each else
 	enable even ever for from get getting had happen happens has have having he her here him his how i if in into is isn
-	it its just kind know less like ll m make makes manage many may me might more much must my need of on only or other
+	it its just kind know less like ll m make makes manage many may me might more much must my need of on or other
 	our particular please possible re really s same see set setup she should so some someone something specific
 	specified still such support supported t than that the their them then there these they this those though through to
 	too trivet try trying turn up us use used using ve very via want was wasn way we were what when where whether which
@@ -34,6 +34,7 @@ var synonyms = map[string]string{
 	"user": "account", "create": "add", "delete": "remove", "update": "upgrade", "ssl": "tls", "spam": "junk",
 	"outgoing": "outbound", "incoming": "inbound", "maximum": "limit", "max": "limit",
 	"increase": "raise", "restrict": "limit", "reject": "refuse", "rejected": "refused", "login": "log in",
+	"queued": "queue", "drop": "remove", "throttle": "limit", "duplicate": "repeat", "newline": "LF",
 }
 
 // termsOf returns an FTS5 expression for each word of a question that matters.
