@@ -7,7 +7,7 @@ bench: benchpeers benchreports benchcluster ## measure beside the peers that are
 	$(TEST) -run '^$$' -bench . -benchmem $(PACKAGES)
 
 benchpeers: build ## measure beside Postfix, Dovecot, PostgreSQL and, if TRIVET_BENCH_RQLITED names its server, rqlite
-	$(LONG) '^TestBenchPeers$$/$(ONLY)' ./test/bench
+	$(LONG) '^TestBenchPeers$$' ./test/bench
 
 benchoffice: build ## measure what a busy hour of 10, 100 and 1,000 people costs
 	$(LONG) '^TestBenchOffice$$' ./test/bench

@@ -51,13 +51,15 @@ func measureBusyHour(t *testing.T, people int) {
 	var working sync.WaitGroup
 	for range atOnce {
 		working.Go(func() {
-			for p := range arrived {
-				p.work()
-			}
+			t.Run("worker", func(t *testing.T) {
+				for p := range arrived {
+					p.work(t)
+				}
+			})
 		})
 	}
 	working.Wait()
-	awaitIndex(n)
+	awaitIndex(n) // as on a real node, the last messages wait for a full segment
 
 	mail := people * ((receivedEach+sentEach)*messageSize + attachmentSize)
 	stored := harness.DiskUse(filepath.Join(n.Data, "state")) + harness.DiskUse(filepath.Join(n.Data, "local"))
@@ -89,7 +91,6 @@ func officeNode(t *testing.T, people int) *harness.Node {
 
 // person has a mail program, a phone in IDLE and the webmail open, all with TLS.
 type person struct {
-	t       *testing.T
 	node    *harness.Node
 	number  int
 	address string
@@ -98,11 +99,11 @@ type person struct {
 }
 
 func connectPerson(t *testing.T, n *harness.Node, number int) *person {
-	p := &person{t: t, node: n, number: number, address: growthUser(number) + "@" + domain}
-	p.program = p.selectInbox()
-	p.webmail = p.openWebmail()
+	p := &person{node: n, number: number, address: growthUser(number) + "@" + domain}
+	p.program = p.selectInbox(t)
+	p.webmail = p.openWebmail(t)
 
-	phone := p.selectInbox()
+	phone := p.selectInbox(t)
 	fmt.Fprint(phone, "idle IDLE\r\n")
 	if line, err := phone.In.ReadString('\n'); err != nil || line[0] != '+' {
 		t.Fatalf("IDLE = %q, %v, want a continuation", line, err)
@@ -110,38 +111,41 @@ func connectPerson(t *testing.T, n *harness.Node, number int) *person {
 	return p
 }
 
-func (p *person) selectInbox() *harness.RawIMAP {
+func (p *person) selectInbox(t *testing.T) *harness.RawIMAP {
 	conn, err := tls.Dial("tcp", p.node.At("imaps"), &tls.Config{InsecureSkipVerify: true})
 	if err != nil {
-		p.t.Fatal(err)
+		t.Fatal(err)
 	}
-	p.t.Cleanup(func() { conn.Close() })
+	t.Cleanup(func() { conn.Close() })
 
-	session := harness.NewRawIMAP(p.t, conn)
+	session := harness.NewRawIMAP(t, conn)
 	session.Must(fmt.Sprintf("LOGIN %q %q", p.address, password), "SELECT INBOX")
 	return session
 }
 
-func (p *person) openWebmail() *harness.Caller {
-	webmail := p.node.Caller(p.t)
+func (p *person) openWebmail(t *testing.T) *harness.Caller {
+	webmail := p.node.Caller(t)
 	webmail.URL = "https://" + p.node.At("https")
 	webmail.Client.Transport = newBrowserTransport()
 	webmail.Client.Timeout = 0 // the stream of events stays open
-	p.t.Cleanup(webmail.Client.CloseIdleConnections)
+	t.Cleanup(webmail.Client.CloseIdleConnections)
 	webmail.Enter(growthUser(p.number), password)
 
 	events, err := webmail.Client.Get(webmail.URL + "/mail/events")
 	if err != nil || events.StatusCode != http.StatusOK {
-		p.t.Fatalf("/mail/events = %v, %v, want 200", events, err)
+		t.Fatalf("/mail/events = %v, %v, want 200", events, err)
 	}
-	p.t.Cleanup(func() { events.Body.Close() })
+	t.Cleanup(func() { events.Body.Close() })
 	go io.Copy(io.Discard, events.Body)
 
 	return webmail
 }
 
 // work receives, reads, searches and writes the mail of one hour. The person writes to their own address.
-func (p *person) work() {
+func (p *person) work(t *testing.T) {
+	p.program.T = t
+	p.webmail.T = t
+
 	for i := range receivedEach {
 		seed := uint64(p.number*receivedEach + i)
 		raw, _ := benchMessage(seed, p.address)
@@ -149,8 +153,7 @@ func (p *person) work() {
 			raw = withAttachment(raw)
 		}
 		if err := p.node.Inbound(sender(seed), p.address, raw); err != nil {
-			p.t.Errorf("message %d to %s: %v", i, p.address, err)
-			return
+			t.Fatalf("message %d to %s: %v", i, p.address, err)
 		}
 
 		p.program.Must("NOOP", fmt.Sprintf("FETCH %d (ENVELOPE BODY[])", i+1))
@@ -162,7 +165,7 @@ func (p *person) work() {
 	client := submitter{addr: p.node.At("submissions"), user: p.address, to: p.address}
 	for range sentEach {
 		if err := client.send(); err != nil {
-			p.t.Errorf("submission of %s: %v", p.address, err)
+			t.Errorf("submission of %s: %v", p.address, err)
 		}
 		client.close()
 	}
