@@ -3,14 +3,10 @@ package cluster
 import (
 	"bytes"
 	"errors"
-	"io"
 	"net/http"
-	"net/http/cookiejar"
 	"net/textproto"
-	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -39,30 +35,14 @@ func leave(t testing.TB, disk string, octets int64) (ballast string) {
 }
 
 // emptyTrash does so in the webmail.
-func emptyTrash(n *harness.Node, account string) {
-	n.T.Helper()
-	jar, err := cookiejar.New(nil)
-	if err != nil {
-		n.T.Fatal(err)
-	}
-	client, page := &http.Client{Jar: jar, Timeout: patience}, ""
-	post := func(path string, form url.Values) {
-		r, err := client.PostForm("http://"+n.At("http")+path, form)
-		if err != nil {
-			n.T.Fatal(err)
-		}
-		defer r.Body.Close()
-		if text, err := io.ReadAll(r.Body); err != nil || r.StatusCode != http.StatusOK {
-			n.T.Fatalf("%s: %d %.300s %v", path, r.StatusCode, text, err)
-		} else {
-			page = string(text)
-		}
-	}
-	post("/login", url.Values{"address": {account + "@" + domain}, "password": {password}})
-	boxes := regexp.MustCompile(`/mail/b/([0-9]+)`).FindAllStringSubmatch(page[:strings.Index(page, "Trash")], -1)
-	post("/mail/act", url.Values{"do": {"empty"}, "to": {boxes[len(boxes)-1][1]}})
+func emptyTrash(t *testing.T, n *harness.Node, account string) {
+	t.Helper()
+	query := "SELECT id FROM mailbox WHERE name = 'Trash' AND account = '" + account + "@" + domain + "'"
+	_, trash, _ := strings.Cut(string(n.Plain("sql", "-d", "mail", "--csv", "-c", query)), "\n")
+
+	n.Caller(t).Enter(account, password).Showing(http.StatusOK, "Trash", "/mail/act", "do", "empty", "to", strings.TrimSpace(trash))
 	if left := n.MailboxSize(account, "Trash"); left > 0 {
-		n.T.Errorf("%d messages are left in Trash", left)
+		t.Errorf("%d messages are left in Trash", left)
 	}
 }
 
@@ -97,7 +77,7 @@ func TestDeletingOnAFullDisk(t *testing.T) {
 	r := n.RawIMAP("ann")
 	defer r.Close()
 	r.Must(`COPY 1:20 Trash`, `STORE 1:20 +FLAGS (\Deleted)`, `EXPUNGE`, `MOVE 1:35 Trash`, `DELETE Drafts`)
-	emptyTrash(n, "ann")
+	emptyTrash(t, n, "ann")
 	if reply := r.Command("APPEND INBOX {5+}\r\nhello"); r.Succeeded(reply) {
 		t.Errorf("APPEND: %s", reply)
 	}
