@@ -59,7 +59,7 @@ func measureBusyHour(t *testing.T, people int) {
 		})
 	}
 	working.Wait()
-	awaitIndex(n) // as on a real node, the last messages wait for a full segment
+	n.Wait("indexed", func() bool { return n.Metric("trivet_search_waiting_messages") == 0 })
 
 	mail := people * ((receivedEach+sentEach)*messageSize + attachmentSize)
 	stored := harness.DiskUse(filepath.Join(n.Data, "state")) + harness.DiskUse(filepath.Join(n.Data, "local"))
