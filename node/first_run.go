@@ -158,7 +158,7 @@ func (b setupBackend) SendTest(
 		return "", &storage.Error{
 			Op:   "send a test message to " + to,
 			Kind: storage.KindNotFound,
-			Hint: "there is no such mailbox here",
+			Hint: "there is no such account",
 		}
 	}
 

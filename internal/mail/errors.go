@@ -12,12 +12,12 @@ var (
 	ErrNoMailbox = newError(storage.KindNotFound, "there is no such folder")
 	ErrNoMessage = newError(storage.KindNotFound, "the message was moved or deleted")
 	ErrDenied    = newError(storage.KindDenied,
-		"you lack the right to do this in the mailbox; ask its owner")
+		"you lack the right to do this in the folder; ask its owner")
 
 	ErrSpecialMailbox = newError(storage.KindInvalid,
-		"the inbox and special-use mailboxes cannot be renamed or deleted")
+		"the inbox and special-use folders cannot be renamed or deleted")
 	ErrNotEmpty = newError(storage.KindInvalid,
-		"the mailbox has messages; move or delete them first")
+		"the folder has messages; move or delete them first")
 	ErrNoColleague = newError(storage.KindInvalid,
 		"mail can be shared only with another account on this server")
 
