@@ -43,6 +43,8 @@ func ask(t testing.TB, conn *pgconn.PgConn, sql string) string {
 
 // TestGrowthOfQueries runs everyday queries at two sizes, and compares the instructions that SQLite executes.
 func TestGrowthOfQueries(t *testing.T) {
+	need.FullRun(t)
+
 	script := sqlscript.Read("testdata/postgresql/plans.txt")
 	measure := func(size int) (steps []int64) {
 		conn := connect(t, startTrivetIn(t, "postgresql"))

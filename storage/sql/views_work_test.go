@@ -6,6 +6,7 @@ import (
 	"math"
 	"testing"
 
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/sql"
 	"trivet/storage/storagetest"
@@ -66,6 +67,8 @@ func oracles(f *storagetest.Fixture, alice, bob storage.Account) map[string][2]f
 // TestOthersCostNoWork takes the fewest allocations of many runs, since other goroutines
 // can only add to them. Reading a row always allocates.
 func TestOthersCostNoWork(t *testing.T) {
+	need.FullRun(t)
+
 	f, alice, bob, _ := newViewFixture(t)
 	_, err := f.CreateDatabase(context.Background(), "private", bob.Address, 0)
 	f.Must(err)

@@ -61,6 +61,8 @@ func labelledMail(t *testing.T, n int) string {
 }
 
 func TestReplay(t *testing.T) {
+	need.FullRun(t)
+
 	r, err := Run(t.Context(), Trial{Dir: labelledMail(t, 40)})
 	if err != nil {
 		t.Fatal(err)
@@ -121,6 +123,8 @@ func TestBestThresholdLosesOneInAThousand(t *testing.T) {
 }
 
 func TestAccountsDisagreeAboutNewsletters(t *testing.T) {
+	need.FullRun(t)
+
 	const fromShop = `Authentication-Results: mx.here.example; dmarc=pass
 Received: from out.shop.example (out.shop.example [192.0.2.9]) by mx.here.example; 2 May 2026 10:%02d:00 +0000
 From: news%[1]d@shop.example
