@@ -207,6 +207,8 @@ func (c *comparison) allowance(session int, waiters []int) string {
 		return "PostgreSQL locks more than it documents"
 	case want == stillWaits && (got == "COMMIT" || resumed && !isRefusal(got)) && strings.Contains(c.rows, "seat"):
 		return "the writer of a deferred key does not wait for a later one"
+	case want == stillWaits && got == "error 40P01" && sql == "COMMIT" && c.peerWaitsForThirdWriter(session, waiters):
+		return "a COMMIT waits for the writers of a deferred key in another order"
 	case c.levels[session] == readCommitted:
 		return ""
 	}
@@ -216,6 +218,16 @@ func (c *comparison) allowance(session int, waiters []int) string {
 func (c *comparison) waitsWithRows(session int) bool {
 	sql := c.last(session).sql
 	return strings.Contains(sql, "id >=") || strings.Contains(sql, "DELETE FROM cart")
+}
+
+// peerWaitsForThirdWriter reports whether two transactions with deferred keys commit, and PostgreSQL keeps both
+// waiting. One of them then waits for a third, and has yet to meet the other.
+func (c *comparison) peerWaitsForThirdWriter(session int, waiters []int) bool {
+	alsoCommits := func(other int) bool {
+		return other != session && c.last(other).sql == "COMMIT" && c.theirs.results[other] == stillWaits
+	}
+
+	return strings.Contains(c.rows, "seat") && slices.ContainsFunc(waiters, alsoCommits)
 }
 
 // peerLocksMore reports whether a result of PostgreSQL may come from a needless lock. It locks the parent of a row
