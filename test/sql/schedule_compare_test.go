@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -207,7 +208,7 @@ func (c *comparison) allowance(session int, waiters []int) string {
 		return "PostgreSQL locks more than it documents"
 	case want == stillWaits && (got == "COMMIT" || resumed && !isRefusal(got)) && strings.Contains(c.rows, "seat"):
 		return "the writer of a deferred key does not wait for a later one"
-	case want == stillWaits && got == "error 40P01" && sql == "COMMIT" && c.peerWaitsForThirdWriter(session, waiters):
+	case want == stillWaits && got == "error 40P01" && sql == "COMMIT" && c.closesCycleOfPlaces(session, waiters):
 		return "a COMMIT waits for the writers of a deferred key in another order"
 	case c.levels[session] == readCommitted:
 		return ""
@@ -220,14 +221,26 @@ func (c *comparison) waitsWithRows(session int) bool {
 	return strings.Contains(sql, "id >=") || strings.Contains(sql, "DELETE FROM cart")
 }
 
-// peerWaitsForThirdWriter reports whether two transactions with deferred keys commit, and PostgreSQL keeps both
-// waiting. One of them then waits for a third, and has yet to meet the other.
-func (c *comparison) peerWaitsForThirdWriter(session int, waiters []int) bool {
-	alsoCommits := func(other int) bool {
-		return other != session && c.last(other).sql == "COMMIT" && c.theirs.results[other] == stillWaits
-	}
+// closesCycleOfPlaces reports whether a session and a waiting COMMIT have each taken a place before the other.
+// PostgreSQL may not notice, because they first wait for a third writer.
+func (c *comparison) closesCycleOfPlaces(session int, waiters []int) bool {
+	return slices.ContainsFunc(waiters, func(other int) bool {
+		return c.last(other).sql == "COMMIT" && c.tookPlaceBefore(session, other) && c.tookPlaceBefore(other, session)
+	})
+}
 
-	return strings.Contains(c.rows, "seat") && slices.ContainsFunc(waiters, alsoCommits)
+func (c *comparison) tookPlaceBefore(first, second int) bool {
+	return slices.ContainsFunc([]int{1, 2, 3, 4}, func(place int) bool {
+		at := c.whenPlaceWasTaken(first, place)
+		return at >= 0 && at < c.whenPlaceWasTaken(second, place)
+	})
+}
+
+// whenPlaceWasTaken returns the line of the history in which a session first wrote a seat's place, or -1.
+func (c *comparison) whenPlaceWasTaken(session, place int) int {
+	const write = `^%s: .*(INTO seat .*, %d \+ 1\) -> INSERT|seat SET place = %d .* -> UPDATE 1)`
+	pattern := regexp.MustCompile(fmt.Sprintf(write, sessionName(session), place-1, place))
+	return slices.IndexFunc(c.history, pattern.MatchString)
 }
 
 // peerLocksMore reports whether a result of PostgreSQL may come from a needless lock. It locks the parent of a row
