@@ -104,3 +104,22 @@ func TestWALIsRewrittenAfterFailedFsync(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// The first write to an empty WAL syncs its header. For a pack, that write may be a snapshot's.
+func TestFailedFsyncOfEmptyWALStopsWrites(t *testing.T) {
+	disk := powercut.New(t)
+	f := storagetest.OpenFixture(t, disk.Dir)
+	defer f.Store.Close()
+
+	f.Must(f.RaiseLevel(t.Context(), engine.Level))
+	f.AddAccount("alice@example.org")
+	f.Must(f.Machine().ExecInPack("PRAGMA wal_checkpoint(TRUNCATE)"))
+	disk.FailFsync("state/packs/*.db-wal", 0)
+
+	if _, err := f.Machine().Persist(t.Context()); err == nil {
+		t.Fatal("Persist succeeds without its fsync")
+	}
+	if _, err := f.Machine().Persist(t.Context()); err == nil {
+		t.Fatal("the second Persist succeeded, want the first failure to last")
+	}
+}

@@ -234,6 +234,7 @@ func (p *packs) mark(index uint64) error {
 	}
 	if _, err := p.current.Exec(`UPDATE applied SET "index" = ?1 WHERE "index" < ?1
 		AND ifnull((SELECT max(id) FROM chunk), 0) < ?2`, index, FirstID(index)); err != nil {
+		p.disk.Lost(err) // the first write to an empty WAL syncs its header
 		return err
 	}
 
