@@ -164,7 +164,6 @@ next:
 }
 
 // mediaQuery returns a simple media query, such as one for widths, or "" for any other.
-// prefers-color-scheme is dropped, because adapt.js derives the dark colours from the light ones.
 func mediaQuery(tokens []cssToken) string {
 	var b strings.Builder
 	depth := 0
@@ -179,8 +178,12 @@ func mediaQuery(tokens []cssToken) string {
 			if depth--; depth < 0 {
 				return ""
 			}
-		case css.IdentToken, css.DimensionToken:
-			if !plainCSS(t.text) || strings.EqualFold(t.text, "prefers-color-scheme") {
+		case css.IdentToken:
+			if !plainCSS(t.text) || refusedMediaFeature(t.text) {
+				return ""
+			}
+		case css.DimensionToken:
+			if !plainCSS(t.text) || relativeToFrame(t.text) {
 				return ""
 			}
 		case css.ColonToken, css.CommaToken, css.NumberToken:
@@ -193,6 +196,24 @@ func mediaQuery(tokens []cssToken) string {
 		return ""
 	}
 	return b.String()
+}
+
+// refusedMediaFeature reports whether a message may not ask for a media feature.
+func refusedMediaFeature(name string) bool {
+	switch strings.ToLower(name) {
+	case "prefers-color-scheme":
+		return true // adapt.js derives the dark colours from the light ones
+	case "height", "min-height", "max-height", "aspect-ratio", "min-aspect-ratio", "max-aspect-ratio", "orientation":
+		return true // see relativeToFrame
+	}
+	return false
+}
+
+// relativeToFrame reports whether a dimension refers to the viewport or a container. The frame's
+// height follows its content, so the content must not follow the frame.
+func relativeToFrame(dimension string) bool {
+	unit := strings.ToLower(strings.TrimLeft(dimension, "+-.0123456789e"))
+	return strings.Contains(unit, "v") || strings.Contains(unit, "cq")
 }
 
 // declarations returns the sanitised declarations of a rule or a style attribute.
@@ -261,9 +282,7 @@ func (s stylist) value(name string, tokens []cssToken) string {
 				return ""
 			}
 		case css.DimensionToken:
-			// The frame's height follows its content, so no unit may refer to the viewport or a container.
-			unit := strings.ToLower(strings.TrimLeft(t.text, "+-.0123456789e"))
-			if strings.Contains(unit, "v") || strings.Contains(unit, "cq") {
+			if relativeToFrame(t.text) {
 				return ""
 			}
 		case css.StringToken:

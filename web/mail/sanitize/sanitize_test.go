@@ -209,6 +209,25 @@ func TestDroppedTokenJoinsNoOthers(t *testing.T) {
 	}
 }
 
+func TestMediaQueryCannotAskForTheFramesHeight(t *testing.T) {
+	for query, want := range map[string]bool{
+		"(max-width:30em)":          true,
+		"(max-device-height:800px)": true,
+		"(MIN-height:500px)":        false,
+		"(height:500px)":            false,
+		"(orientation:portrait)":    false,
+		"(max-aspect-ratio:1)":      false,
+		"(min-width:100vh)":         false,
+	} {
+		var r rewriter
+		r.sheet([]byte("@media "+query+"{p{height:10px}}"), "")
+
+		if kept := strings.Contains(r.sheets.String(), "10px"); kept != want {
+			t.Errorf("%s: kept is %t, want %t", query, kept, want)
+		}
+	}
+}
+
 // FuzzStyles: whatever CSS comes, what is left asks for nothing.
 func FuzzStyles(f *testing.F) {
 	for _, seed := range hostileStyles {
