@@ -85,7 +85,7 @@ func (s stylist) rules(b *strings.Builder, tokens []cssToken, level int) {
 				b.WriteString(chosen + "{" + set + "}")
 			}
 		case strings.EqualFold(head[0].text, "@media") && level < maxCSSLevels:
-			if query := mediaQuery(head[1:]); query != "" {
+			if query := mediaQueries(head[1:]); query != "" {
 				b.WriteString("@media " + query + "{")
 				s.rules(b, body, level+1)
 				b.WriteString("}")
@@ -163,11 +163,22 @@ next:
 	return strings.Join(out, ",")
 }
 
+// mediaQueries returns the simple queries of a list. It drops the others.
+func mediaQueries(tokens []cssToken) string {
+	var out []string
+	for _, one := range separated(tokens, css.CommaToken) {
+		if query := mediaQuery(one); query != "" {
+			out = append(out, query)
+		}
+	}
+	return strings.Join(out, ",")
+}
+
 // mediaQuery returns a simple media query, such as one for widths, or "" for any other.
 func mediaQuery(tokens []cssToken) string {
 	var b strings.Builder
 	depth := 0
-	for _, t := range trimmed(tokens) {
+	for _, t := range tokens {
 		switch t.kind {
 		case css.WhitespaceToken:
 			b.WriteByte(' ')
@@ -186,7 +197,7 @@ func mediaQuery(tokens []cssToken) string {
 			if !plainCSS(t.text) || relativeToFrame(t.text) {
 				return ""
 			}
-		case css.ColonToken, css.CommaToken, css.NumberToken:
+		case css.ColonToken, css.NumberToken:
 		default:
 			return ""
 		}

@@ -213,6 +213,7 @@ func TestMediaQueryCannotAskForTheFramesHeight(t *testing.T) {
 	for query, want := range map[string]bool{
 		"(max-width:30em)":          true,
 		"(max-device-height:800px)": true,
+		"(height:1px), screen":      true,
 		"(MIN-height:500px)":        false,
 		"(height:500px)":            false,
 		"(orientation:portrait)":    false,
