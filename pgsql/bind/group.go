@@ -173,6 +173,14 @@ func (b *binder) groupAndWindow(n *syntax.Select) {
 	b.exprs(n.Groups[len(n.GroupBy):])
 }
 
+// sqliteGroupAndWindow is groupAndWindow for the default dialect.
+func (b *binder) sqliteGroupAndWindow(n *syntax.Select) {
+	for _, key := range n.GroupBy {
+		b.sqliteKey(key)
+	}
+	b.exprs(n.Groups[len(n.GroupBy):])
+}
+
 // groupKey binds a key of GROUP BY, and returns the SQL of its expression. A name is first that of
 // a table's column, and only then that of a result.
 func (b *binder) groupKey(key syntax.Node) string {

@@ -65,10 +65,24 @@ func (b *binder) listedAt(key syntax.Node, columns []column) int {
 func (b *binder) keyExpression(key syntax.Node) value {
 	v := b.expr(key)
 	if _, whole := v.constant.(int64); whole || b.mayBecomeInteger(v) {
-		b.Wrap("(0 + ", key, ")")
+		b.keepExpression(key)
 	}
 	return v
 }
+
+// sqliteKey binds a key of the default dialect. It is a position only if SQLite would take it for one as
+// it was written, not if translating a cast or a condition leaves a number.
+func (b *binder) sqliteKey(key syntax.Node) value {
+	v := b.expr(key)
+	_, isCast := unparenthesized(key).(*syntax.Cast)
+	if (isCast || v.isBool()) && b.Changed(key) && b.mayBecomeInteger(v) {
+		b.keepExpression(key)
+	}
+	return v
+}
+
+// keepExpression keeps SQLite from taking an integer key for a position.
+func (b *binder) keepExpression(key syntax.Node) { b.Wrap("(0 + (", key, "))") }
 
 // mayBecomeInteger reports whether SQLite's parser may reduce a bound expression to 0 or 1.
 func (b *binder) mayBecomeInteger(v value) bool {

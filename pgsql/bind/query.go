@@ -193,7 +193,7 @@ func (b *binder) term(n syntax.Node) term {
 				b.checkComparable(n, b.scope.results...)
 			}
 		} else {
-			b.exprs(n.Groups)
+			b.sqliteGroupAndWindow(n)
 		}
 
 		b.checkSets(n)
@@ -400,7 +400,7 @@ func (b *binder) sortValue(key syntax.Node, c *column, expand bool) value {
 	name, named := key.(*syntax.Name)
 	switch {
 	case c == nil, c.node == nil && named:
-		return b.expr(key)
+		return b.sqliteKey(key)
 	case c.node == nil && (expand || c.ranked()):
 		b.check(key, pgsql.Unsupported("the position of this column of *", "write its name"))
 	}
