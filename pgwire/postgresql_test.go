@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -128,8 +129,8 @@ func (y tally) sameValue(a, b any, t types.Type) bool {
 		canonical := builtin.All["jsonb"].Call
 		return y.accept(jsonSpaces, must(canonical([]any{a})) == must(canonical([]any{b})))
 	default:
-		return y.accept(floatDigits, t.Is(types.Numeric, types.Float8) &&
-			math.Abs(x-z) <= 1e-13*math.Abs(z))
+		scale := cmp.Or(math.Abs(z), 1) // terms that cancel leave their rounding errors
+		return y.accept(floatDigits, t.Is(types.Numeric, types.Float8) && math.Abs(x-z) <= 1e-13*scale)
 	}
 }
 
