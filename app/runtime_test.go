@@ -54,6 +54,7 @@ func TestBuiltinModulesLoadOrSayWhatIsMissing(t *testing.T) {
 
 func TestNativeCallsKeepTheLimits(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	const modules = `const [c, z] = ['crypto', 'zlib'].map(process.getBuiltinModule); `
 	f := run(t, evaluator, limited(Limits{Memory: 16 * mebibyte}))
 	for code, want := range map[string]string{
@@ -77,6 +78,7 @@ func TestNativeCallsKeepTheLimits(t *testing.T) {
 // TRIVET_LOCALES names locales to compare with the installed Node instead.
 func TestIntlAsInNode(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	if locales := os.Getenv("TRIVET_LOCALES"); locales != "" {
 		compareWithNode(t, "intl.js", locales)
 		return

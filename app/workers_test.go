@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/internal/app/workers"
+	"trivet/internal/testkit/need"
 )
 
 func TestCaches(t *testing.T) {
@@ -125,6 +126,7 @@ func TestListenersGetSchedules(t *testing.T) {
 
 func TestJobsHaveTheirOwnProcessorLimit(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	busy := files{"app.ts": `function work() { for (let i = 0; i < 1e6; i++); }
 		export default { fetch: work, email: work, scheduled: work }`}
 	jobs := func(f *fixture) string {

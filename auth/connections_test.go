@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 )
@@ -84,6 +85,7 @@ func (f *watchFixture) expect(s *stubborn, want error) {
 }
 
 func TestConnectionEndsInTime(t *testing.T) {
+	need.FullRun(t)
 	watching(t, func(f *watchFixture) {
 		s := f.open(f.logIn())
 		f.pass(time.Hour)

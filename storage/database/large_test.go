@@ -15,6 +15,7 @@ import (
 	"trivet/internal/storage/pages"
 	"trivet/internal/storage/sqliteos"
 	"trivet/internal/storage/writeset"
+	"trivet/internal/testkit/need"
 )
 
 // numbers begins a statement that has the table n(i), from 1 to count.
@@ -31,6 +32,7 @@ func lower[T any](t *testing.T, threshold *T, to T) {
 
 // Pages, journals, sorts and parked rows all exceed the memory here, and SQLite's cache too.
 func TestTransactionLargerThanMemory(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t, Limits{})
 	f.engine.Budget.maxBytes = 1 << 20
 	f.engine.space.Resident = 16
@@ -53,6 +55,7 @@ func TestTransactionLargerThanMemory(t *testing.T) {
 
 // Wherever the disk fills up, the statement changes all rows or none.
 func TestSpoolFillsUp(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t, Limits{})
 	s := f.session()
 	f.must(s, twoRows+"; CREATE TABLE big (i, s);"+numbers(3000)+"INSERT INTO big SELECT 0, zeroblob(3000) FROM n")

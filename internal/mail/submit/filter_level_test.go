@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"trivet/internal/feature/level"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 )
 
 func TestScriptKeepsTheMeaningOfItsLevel(t *testing.T) {
+	need.FullRun(t)
 	const (
 		word    = `if header :regex "subject" "\\<offer\\>" `
 		bracket = `if header :regex "message-id" "^\\<1@far\\.example\\>$" `

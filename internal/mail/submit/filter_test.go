@@ -13,6 +13,7 @@ import (
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/mailtrace"
 	"trivet/internal/mail/sieve"
+	"trivet/internal/testkit/need"
 	"trivet/rule"
 	"trivet/spam"
 	"trivet/spf"
@@ -129,6 +130,7 @@ func forged(m *Message) {
 }
 
 func TestScriptActions(t *testing.T) {
+	need.FullRun(t)
 	const (
 		toDan, toAnn, toBob = `redirect "dan@far.example";`, `redirect "ann@example.org";`, `redirect "bob@example.org";`
 		answers             = `vacation "away"; notify "mailto:dan@far.example";`
@@ -182,6 +184,7 @@ func TestScriptActions(t *testing.T) {
 }
 
 func TestScriptsJudgeEachRecipient(t *testing.T) {
+	need.FullRun(t)
 	const (
 		ifOld = `if envelope :detail "to" "old" `
 		ifTag = `if envelope :detail :matches "to" "*" `

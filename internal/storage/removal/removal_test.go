@@ -11,6 +11,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/storage/removal"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/spam"
@@ -244,6 +245,7 @@ func permutations(names []string) (all [][]string) {
 }
 
 func TestAnyOrder(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t)
 	before, orders := f.rows(), permutations([]string{ann, bob, "club"})
 	for i, removed := range orders {

@@ -15,6 +15,7 @@ import (
 
 	"trivet/internal/storage/tier"
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 )
@@ -274,6 +275,7 @@ func TestLossAndRepair(t *testing.T) {
 
 // TestRestoreAcrossMoves replays a log that moves, rewrites, returns and deletes bodies onto a backup.
 func TestRestoreAcrossMoves(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t)
 	ids := f.addOld(500, 500, large)
 	f.Must(f.work())
