@@ -2,6 +2,8 @@ package queue
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"trivet/internal/base/work"
@@ -80,13 +82,12 @@ func (q *Queue) watchLeases(ctx context.Context) {
 // revokeGone revokes the leases of the holders that have been unreachable for goneAfter checks. It
 // updates missing, which counts each node's missed checks from call to call.
 func (q *Queue) revokeGone(ctx context.Context, holders []string, missing map[string]int) {
-	present := map[string]bool{}
-	for _, n := range q.cfg.Nodes() {
-		present[n] = true
-	}
+	// A node without leases is not checked, and may have been back by the time it has some again.
+	maps.DeleteFunc(missing, func(node string, _ int) bool { return !slices.Contains(holders, node) })
 
+	present := q.cfg.Nodes()
 	for _, node := range holders {
-		if present[node] {
+		if slices.Contains(present, node) {
 			delete(missing, node)
 			continue
 		}
