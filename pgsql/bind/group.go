@@ -176,7 +176,7 @@ func (b *binder) groupAndWindow(n *syntax.Select) {
 // sqliteGroupAndWindow is groupAndWindow for the default dialect.
 func (b *binder) sqliteGroupAndWindow(n *syntax.Select) {
 	for _, key := range n.GroupBy {
-		b.sqliteKey(key)
+		b.keyExpression(key)
 	}
 	b.exprs(n.Groups[len(n.GroupBy):])
 }
@@ -194,7 +194,8 @@ func (b *binder) groupKey(key syntax.Node) string {
 
 	c := b.position(key, b.scope.results, "GROUP BY")
 	if c == nil {
-		return b.sql(b.keyExpression(key))
+		_, sql := b.keyExpression(key)
+		return sql
 	}
 	if c.hasAggregate {
 		b.check(key, pgsql.Errorf("42803", "aggregate functions are not allowed in GROUP BY"))

@@ -14,6 +14,7 @@ import (
 // It aborts for an ambiguous name, or a constant that is no valid position.
 func (b *binder) position(key syntax.Node, columns []column, clause string) *column {
 	at := -1
+	isPosition := b.isPosition(key)
 	switch key := unparenthesized(key).(type) {
 	case *syntax.Name:
 		b.spend(len(columns))
@@ -28,6 +29,10 @@ func (b *binder) position(key syntax.Node, columns []column, clause string) *col
 			}
 		}
 	case *syntax.Literal:
+		if !isPosition { // ROW(1)
+			return nil
+		}
+
 		n, err := strconv.Atoi(key.Text)
 		if err != nil {
 			b.check(key, pgsql.Errorf("42601", "non-integer constant in %s", clause))
@@ -58,53 +63,6 @@ func (b *binder) listedAt(key syntax.Node, columns []column) int {
 		b.spend(len(tokens(key)))
 		return c.node != nil && slices.EqualFunc(tokens(c.node), tokens(key), same)
 	})
-}
-
-// keyExpression binds a key that is no result column. SQLite must not take a constant for a
-// position.
-func (b *binder) keyExpression(key syntax.Node) value {
-	v := b.expr(key)
-	if _, whole := v.constant.(int64); whole || b.mayBecomeInteger(v) {
-		b.keepExpression(key)
-	}
-	return v
-}
-
-// sqliteKey binds a key of the default dialect. It is a position only if SQLite would take it for one as
-// it was written, not if translating a cast or a condition leaves a number.
-func (b *binder) sqliteKey(key syntax.Node) value {
-	v := b.expr(key)
-	_, isCast := unparenthesized(key).(*syntax.Cast)
-	if (isCast || v.isBool()) && b.Changed(key) && b.mayBecomeInteger(v) {
-		b.keepExpression(key)
-	}
-	return v
-}
-
-// keepExpression keeps SQLite from taking an integer key for a position.
-func (b *binder) keepExpression(key syntax.Node) { b.Wrap("(0 + (", key, "))") }
-
-// mayBecomeInteger reports whether SQLite's parser may reduce a bound expression to 0 or 1.
-func (b *binder) mayBecomeInteger(v value) bool {
-	if v.column || !v.isBool() && !v.IsInteger() {
-		return false
-	}
-
-	tree, err := syntax.Parse("SELECT " + b.sql(v))
-	return err == nil && isReduced(tree.Root.(*syntax.Query).Terms[0].(*syntax.Select).Items[0].X)
-}
-
-// isReduced reports whether an expression is a literal, a test of one for NULL, or an AND with either.
-func isReduced(n syntax.Node) bool {
-	switch n := unparenthesized(n).(type) {
-	case *syntax.Literal:
-		return true
-	case *syntax.Unary:
-		return isReduced(n.X)
-	case *syntax.Binary:
-		return n.Op == "IS" && isReduced(n.X) || n.Op == "AND" && (isReduced(n.X) || isReduced(n.Y))
-	}
-	return false
 }
 
 // postgreSQLOrder binds the ORDER BY and DISTINCT ON of a single SELECT by PostgreSQL's rules.
@@ -160,12 +118,13 @@ func (b *binder) sortedFields(row value, descending bool) string {
 		direction = " DESC NULLS FIRST"
 	}
 
-	keys := b.sqls(row.fields)
+	keys := make([]string, len(row.fields))
 	for i, v := range row.fields {
+		b.avoidPosition(v.node, v)
+
+		keys[i] = b.sql(v)
 		if v.ranked() {
 			keys[i] = b.rank(v)(keys[i])
-		} else if v.constant != nil {
-			keys[i] = "NULL" // a number would be a position
 		}
 		keys[i] += direction
 	}
@@ -179,8 +138,7 @@ func (b *binder) postgreSQLSortKey(
 ) (value, string) {
 	c := b.position(key, columns, clause)
 	if c == nil {
-		v := b.keyExpression(key)
-		return v, b.sql(v)
+		return b.keyExpression(key)
 	}
 
 	if expand || c.ranked() {

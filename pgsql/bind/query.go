@@ -381,6 +381,8 @@ func (b *binder) order(q *syntax.Query, columns []column, terms []term) {
 				"move the UNION into a subquery in FROM"))
 		} else if c != nil {
 			b.ordering(key, value{Type: c.Type})
+		} else if len(terms) == 1 {
+			b.keyExpression(key.X)
 		} else {
 			b.expr(key.X)
 		}
@@ -400,7 +402,8 @@ func (b *binder) sortValue(key syntax.Node, c *column, expand bool) value {
 	name, named := key.(*syntax.Name)
 	switch {
 	case c == nil, c.node == nil && named:
-		return b.sqliteKey(key)
+		v, _ := b.keyExpression(key)
+		return v
 	case c.node == nil && (expand || c.ranked()):
 		b.check(key, pgsql.Unsupported("the position of this column of *", "write its name"))
 	}
@@ -417,6 +420,7 @@ func (b *binder) sortValue(key syntax.Node, c *column, expand bool) value {
 	if expand || c.ranked() || named && c.constant == nil &&
 		(c.source != "" || c.column && (b.sessionIsPostgreSQL() || b.isUniqueOnlyInResults(name.Name))) {
 		b.Replace(key, b.sql(c.value))
+		b.avoidPosition(key, c.value)
 	}
 
 	v := c.value
