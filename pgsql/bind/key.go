@@ -25,13 +25,13 @@ func (b *binder) isPosition(key syntax.Node) bool {
 		return true
 	case *syntax.Row:
 		return len(key.Items) == 1 && !b.tree.Tokens[key.From].Is("ROW") && b.isPosition(key.Items[0])
-	case *syntax.Unary:
+	case *syntax.Unary: // SQLite reads a position through signs and COLLATE
 		return !b.parsedAsPostgreSQL() && key.Op != "ISNULL" && b.isPosition(key.X)
 	}
 	return false
 }
 
-// avoidPosition hides the SQL of v, which stands in the place of key, in a call if SQLite might reduce it.
+// avoidPosition wraps key, whose SQL is that of v, in a call if SQLite might reduce it to an integer.
 func (b *binder) avoidPosition(key syntax.Node, v value) {
 	if _, isName := v.node.(*syntax.Name); isName && v.column {
 		return

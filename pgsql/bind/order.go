@@ -14,7 +14,7 @@ import (
 // It aborts for an ambiguous name, or a constant that is no valid position.
 func (b *binder) position(key syntax.Node, columns []column, clause string) *column {
 	at := -1
-	isPosition := b.isPosition(key)
+	written := key
 	switch key := unparenthesized(key).(type) {
 	case *syntax.Name:
 		b.spend(len(columns))
@@ -29,8 +29,9 @@ func (b *binder) position(key syntax.Node, columns []column, clause string) *col
 			}
 		}
 	case *syntax.Literal:
-		if !isPosition { // ROW(1)
-			return nil
+		if !b.isPosition(written) { // ROW(1)
+			at = b.listedAt(written, columns)
+			break
 		}
 
 		n, err := strconv.Atoi(key.Text)

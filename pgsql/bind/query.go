@@ -451,7 +451,10 @@ func (b *binder) isUniqueOnlyInResults(name string) bool {
 func (b *binder) ordering(key *syntax.Ordering, v value) {
 	b.checkComparable(key, column{value: v})
 	checkSortable(v.Type)
-	if _, isRow := v.node.(*syntax.Row); isRow && len(v.fields) > 1 && b.parsedAsPostgreSQL() {
+
+	_, isRow := v.node.(*syntax.Row)
+	listsFields := isRow && len(v.fields) > 1 && v.fields[0].node != nil // those of a subquery have no node
+	if listsFields && b.parsedAsPostgreSQL() {
 		b.Replace(key, b.sortedFields(v, key.Desc))
 		return
 	}

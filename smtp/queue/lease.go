@@ -82,7 +82,7 @@ func (q *Queue) watchLeases(ctx context.Context) {
 // revokeGone revokes the leases of the holders that have been unreachable for goneAfter checks. It
 // updates missing, which counts each node's missed checks from call to call.
 func (q *Queue) revokeGone(ctx context.Context, holders []string, missing map[string]int) {
-	// A node without leases is not checked, and may have been back by the time it has some again.
+	// A node without leases is not checked, so its return would go unnoticed.
 	maps.DeleteFunc(missing, func(node string, _ int) bool { return !slices.Contains(holders, node) })
 
 	present := q.cfg.Nodes()
