@@ -98,7 +98,8 @@ func (b *binder) call(n *syntax.Call) value {
 	} {
 		if v, ok := family(c); ok {
 			b.useLowerColumn(n)
-			return value{Type: v.Type, name: c.name, enum: v.enum, elementEnum: v.elementEnum}
+			return value{Type: v.Type, name: c.name, enum: v.enum, elementEnum: v.elementEnum,
+				numericAffinity: v.numericAffinity}
 		}
 	}
 

@@ -155,7 +155,7 @@ func (b *binder) viewColumns(t *schema.Table) []column {
 		for _, c := range inner.query(inner.tree.Root.(*syntax.Query), destination{source: true}) {
 			v.columns = append(v.columns,
 				column{value: value{Type: c.Type, name: cmp.Or(c.name, unnamedColumn), enum: c.enum, elementEnum: c.elementEnum,
-					base: originOf(t, len(v.columns))}, pushdown: c.pushdown})
+					numericAffinity: c.numericAffinity, base: originOf(t, len(v.columns))}, pushdown: c.pushdown})
 		}
 
 		v.hasEffects = inner.plan.HasEffects

@@ -195,8 +195,8 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 	columns := b.query(n.Query, destination{})
 	b.rules.makeEditable(n, columns)
 	for _, c := range columns {
-		v.fields = append(v.fields,
-			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum, elementEnum: c.elementEnum, edit: c.edit})
+		v.fields = append(v.fields, value{Type: c.Type, name: c.name, column: c.column, enum: c.enum,
+			elementEnum: c.elementEnum, numericAffinity: c.numericAffinity, edit: c.edit})
 	}
 
 	if len(v.fields) == 1 {

@@ -205,6 +205,8 @@ func (b *binder) joinColumn(s *syntax.Source, side []match, name string) match {
 // mergeColumns returns the column that USING makes of two, and the condition that compares them.
 func (b *binder) mergeColumns(s *syntax.Source, x, y match) (c column, test string) {
 	c = column{value: value{Type: x.Type, name: x.name, enum: x.enum}, owner: x.relation}
+	c.numericAffinity = x.numericAffinity || y.numericAffinity
+
 	left := x.relation.reference(*x.column)
 	right := y.relation.reference(*y.column)
 	if x.OID != y.OID && x.Known() && y.Known() && !b.plan.System {

@@ -96,7 +96,7 @@ func (b *binder) postgreSQLColumn(n *syntax.Name) value {
 	b.correlate(m.scope)
 	b.recordColumn(n.Span, m)
 	return value{Type: m.Type, name: m.name, column: true, width: m.width, enum: m.enum, elementEnum: m.elementEnum,
-		base: m.base, notNull: m.notNull && !m.relation.optional}
+		numericAffinity: m.numericAffinity, base: m.base, notNull: m.notNull && !m.relation.optional}
 }
 
 // checkUnknown refuses a name that is no column, unless it stands for the row of a table. Names in
@@ -171,7 +171,7 @@ func (b *binder) postgreSQLStar(n *syntax.Star) (columns []column) {
 		list = append(list, sql)
 		columns = append(columns, column{origin: sql, value: value{Type: m.Type, name: m.name, edit: edit,
 			column: true, width: m.width, enum: m.enum, elementEnum: m.elementEnum, base: m.base,
-			notNull: m.notNull && !m.relation.optional}})
+			numericAffinity: m.numericAffinity, notNull: m.notNull && !m.relation.optional}})
 	}
 
 	b.recordStar(n, members)

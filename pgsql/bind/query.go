@@ -99,7 +99,7 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	b.noteShape(q)
 	for i, c := range columns {
 		columns[i].value = value{Type: c.Type, name: c.name, column: c.column, width: c.width,
-			enum: c.enum, elementEnum: c.elementEnum, base: c.base}
+			enum: c.enum, elementEnum: c.elementEnum, numericAffinity: c.numericAffinity, base: c.base}
 	}
 	return columns
 }
@@ -305,6 +305,7 @@ func (b *binder) results(rows [][]column, to destination) []column {
 	for i := range columns {
 		for j, row := range rows {
 			values[j] = row[i].value
+			columns[i].numericAffinity = columns[i].numericAffinity || values[j].numericAffinity
 			if to.client && values[j].looseMember() {
 				b.Replace(values[j].node, values[j].member.printed())
 			}

@@ -386,6 +386,7 @@ func (b exactTyping) plainCast(n *syntax.Cast) value {
 		b.check(n, pgsql.Errorf("42846", "cannot cast type %s to %s", v.Unsized(), to.Unsized()))
 	}
 
+	numericAffinity := v.keepsNumericAffinity(to)
 	v = b.converted(v, to, pgfunc.Explicit)
 	if enum != "" && v.enum != enum {
 		b.checkLabel(v, enum)
@@ -400,7 +401,7 @@ func (b exactTyping) plainCast(n *syntax.Cast) value {
 		v.name = castName(n)
 	}
 
-	result := value{Type: to, name: v.name, constant: v.constant, enum: enum}
+	result := value{Type: to, name: v.name, constant: v.constant, enum: enum, numericAffinity: numericAffinity}
 	if element, isArray := strings.CutSuffix(n.Type.Name, "[]"); isArray && b.isEnum(element, routine.Builtin(b.Schema, element)) {
 		result.elementEnum = element
 		if v.constant != nil {

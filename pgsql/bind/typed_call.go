@@ -240,7 +240,9 @@ func (b *binder) pgfuncCall(c invocation) (value, bool) {
 		return b.overloaded(c, c.name, c.args...), true
 	case to.Known() && to.Info().Name == c.name && len(c.args) == 1 && !to.IsReference() &&
 		pgfunc.CastContext(c.args[0].Type, to) != pgfunc.Never:
-		return b.replaceTyped(c, "("+b.sql(b.converted(c.args[0], to, pgfunc.Explicit))+")", to), true
+		v := b.replaceTyped(c, "("+b.sql(b.converted(c.args[0], to, pgfunc.Explicit))+")", to)
+		v.numericAffinity = c.args[0].keepsNumericAffinity(to)
+		return v, true
 	}
 	return value{}, false
 }

@@ -44,7 +44,7 @@ func (b exactTyping) unary(n *syntax.Unary) value {
 				b.tree.Tokens[n.To-1].Text))
 		}
 		x = b.coerce(x, text)
-		return value{Type: x.Type, name: x.name}
+		return value{Type: x.Type, name: x.name, numericAffinity: x.numericAffinity}
 	default:
 		return b.overloaded(n, n.Op, x)
 	}
@@ -295,6 +295,9 @@ func (b exactTyping) compareScalars(values []value, order bool) {
 		if !v.Is(types.Char) || !t.Is(types.Char) { // the collation ignores the padding
 			v = b.converted(v, t, pgfunc.Implicit)
 		}
+		if order || isCompound(v.node) {
+			b.dropNumericAffinity(v)
+		}
 		if order && enum.ranked() && (v.node != nil || v.edit != nil) {
 			b.rewrite(v, b.rank(enum))
 		}
@@ -328,6 +331,10 @@ func (b exactTyping) quantified(n *syntax.Quantified) value {
 	element := operand{"pg_value", set.Type}
 	rows := ""
 	if _, ok := n.Y.(*syntax.Subquery); !ok {
+		if order {
+			b.dropNumericAffinity(x)
+		}
+
 		x, set = b.arrayOperands(n, x, set)
 		element.Type = set.Element()
 		rows = "SELECT " + pgfunc.ElementSQL("value", element.Type) + " FROM json_each(coalesce(" +

@@ -51,6 +51,8 @@ type value struct {
 	edit  func(function func(sql string) string)
 	width *schema.Width
 	base  baseColumn
+
+	numericAffinity bool // see [value.keepsNumericAffinity]
 }
 
 // sharedType returns a type that both dialects have, with the statement's default strictness.

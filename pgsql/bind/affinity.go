@@ -1,0 +1,31 @@
+package bind
+
+import (
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// Columns of some types have SQLite's NUMERIC affinity although they hold text. Their cast to text needs
+// no SQL, so it keeps the affinity, and SQLite would compare day::text with '2025' as with a number.
+// Equality is not affected, and may use the column's index: no such value looks like a number.
+
+// keepsNumericAffinity reports whether the cast of v to a type may be text with NUMERIC affinity.
+func (v value) keepsNumericAffinity(to types.Type) bool {
+	isText := to.IsText() || to.Is(types.CIText)
+	hasAffinity := v.numericAffinity || v.Is(types.UUID, types.Date, types.Time, types.Timestamp)
+	return isText && hasAffinity && v.constant == nil
+}
+
+// dropNumericAffinity makes SQLite compare an operand as the text that it is.
+func (b *binder) dropNumericAffinity(v value) {
+	if v.numericAffinity {
+		b.rewrite(v, func(sql string) string { return "+(" + sql + ")" })
+	}
+}
+
+// isCompound reports whether n is a subquery of several terms. SQLite gives all of its values the
+// affinity of the last term, so equality is affected too.
+func isCompound(n syntax.Node) bool {
+	sub, ok := n.(*syntax.Subquery)
+	return ok && len(sub.Query.Terms) > 1
+}
