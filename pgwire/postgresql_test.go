@@ -236,6 +236,9 @@ func (y tally) random(t *testing.T, ours, theirs *pgconn.PgConn, seed uint64, co
 		if want.err != nil {
 			refused++
 		}
+		if strings.Contains(sql, " IN (") {
+			got.params = listedAsVarchar(got.params, want.params)
+		}
 		if !y.same(got, want) {
 			wrong++
 			t.Errorf("%s %q\nours:   %v\ntheirs: %v", sql, g.args, got, want)
@@ -245,6 +248,18 @@ func (y tally) random(t *testing.T, ours, theirs *pgconn.PgConn, seed uint64, co
 	if refused > count/20 {
 		t.Errorf("PostgreSQL refuses %d of %d statements, so they show little", refused, count)
 	}
+}
+
+// listedAsVarchar returns our types of parameters without a documented difference: in a list of IN,
+// they are text where PostgreSQL's are varchar.
+func listedAsVarchar(ours, theirs []types.Type) []types.Type {
+	ours = slices.Clone(ours)
+	for i := range min(len(ours), len(theirs)) {
+		if ours[i].Is(types.Text) && theirs[i].Is(types.Varchar) {
+			ours[i] = theirs[i]
+		}
+	}
+	return ours
 }
 
 // dumps loads what pg_dump writes, in both of its plain forms, as 'trivet database import' advises.
