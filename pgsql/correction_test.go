@@ -36,3 +36,30 @@ func TestDefinitionsKeepTheirResults(t *testing.T) {
 		t.Errorf("beside the table with the index: got %q, want über", got)
 	}
 }
+
+func TestCastOfADateToTextKeepsIndexesAndDefinitions(t *testing.T) {
+	t.Parallel()
+	conn := connect(t, startTrivetIn(t, "postgresql"))
+
+	const insert = "INSERT INTO t VALUES (1, '2024-02-29')"
+	ask(t, conn, `CREATE TABLE t (id int, day date CHECK (day::text > '2025'));
+		CREATE UNIQUE INDEX ON t (id) WHERE day::text > '2025'; CREATE INDEX ON t (day)`)
+	ask(t, conn, insert)
+	ask(t, conn, insert+" ON CONFLICT (id) WHERE day::text > '2025' DO NOTHING")
+
+	for _, test := range []string{"= '2024-02-29'", "BETWEEN '2024-02-01' AND '2024-03'"} {
+		if plan := ask(t, conn, "EXPLAIN SELECT * FROM t WHERE day::text "+test); !strings.HasPrefix(plan, "SEARCH") {
+			t.Errorf("%s: got the plan %s, want a search of the index", test, plan)
+		}
+	}
+	if got := ask(t, conn, "SELECT count(*) FROM t WHERE day::text < '2025'"); got != "1" {
+		t.Errorf("got %s rows, want 1", got)
+	}
+
+	ask(t, conn, `CREATE TABLE whole (day date) PARTITION BY RANGE ((day::text));
+		CREATE TABLE part PARTITION OF whole FOR VALUES FROM ('2025') TO (MAXVALUE);
+		INSERT INTO whole VALUES ('2024-02-29')`)
+	if got := ask(t, conn, "SELECT count(*) FROM part"); got != "1" {
+		t.Errorf("got %s rows in the partition, want 1", got)
+	}
+}

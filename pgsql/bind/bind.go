@@ -132,6 +132,7 @@ type binder struct {
 	strictTables, lenientTables bool // tables of each kind have been named so far
 	usesPath                    bool // the translation depends on the caller's search path
 	namesIndex                  bool // the target of ON CONFLICT is being bound
+	inBounds                    bool // the condition of a partition is being bound
 	setsConfig                  bool // the text names set_config
 	wasTyped                    bool // an expression has been bound by [exactTyping]
 	locksInside                 bool // see [binder.mustLockInside]

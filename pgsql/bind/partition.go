@@ -28,6 +28,7 @@ func (b *binder) withinBounds(t *schema.Table, alias string) string {
 	root, condition := b.Schema.Root(t)
 	return b.nestedExpr(condition, func(inner *binder, x syntax.Node) {
 		inner.stored = true
+		inner.inBounds = true
 		inner.Variable = nil
 		inner.scope.relations = []*relation{{name: alias, columns: inner.columnsOf(root)}}
 		inner.scope.qualifies = alias != ""

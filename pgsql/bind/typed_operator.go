@@ -287,6 +287,7 @@ func (b exactTyping) compareScalars(values []value, order bool) {
 		return
 	}
 
+	ordersNumbers := order && slices.ContainsFunc(values, value.mayLookLikeNumber)
 	for _, v := range values {
 		if v.open && enum.enum != "" && (v.isParam() || v.constant != nil) {
 			v = b.coerce(v, t)
@@ -295,7 +296,7 @@ func (b exactTyping) compareScalars(values []value, order bool) {
 		if !v.Is(types.Char) || !t.Is(types.Char) { // the collation ignores the padding
 			v = b.converted(v, t, pgfunc.Implicit)
 		}
-		if order || isCompound(v.node) {
+		if ordersNumbers || isCompound(v.node) {
 			b.dropNumericAffinity(v)
 		}
 		if order && enum.ranked() && (v.node != nil || v.edit != nil) {
