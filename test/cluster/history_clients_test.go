@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"trivet/test/internal/harness"
@@ -27,6 +28,8 @@ type trial struct {
 	parcels parcelBook
 	people  peopleBook
 	returns returnBook
+
+	powerCuts []atomic.Int32 // by node
 }
 
 // newTrial makes the mailboxes.
@@ -34,7 +37,12 @@ func newTrial(c *harness.Cluster, long time.Duration) *trial {
 	c.T.Helper()
 	// The longer, the slower: so that disks and the comparison at the end stay small.
 	tr := &trial{c: c, begun: time.Now(), pause: min(long/3000, 80*time.Millisecond), ended: make(chan struct{})}
-	c.LostPower = tr.quotas.lostPower
+	tr.powerCuts = make([]atomic.Int32, len(c.Nodes))
+	c.LostPower = func(node int) {
+		tr.quotas.lostPower(node)
+		tr.powerCuts[node].Add(1)
+	}
+
 	for _, account := range []string{"dee", "eve"} {
 		l, err := newLink(c, 0, account, password)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
@@ -58,6 +59,12 @@ func (l *link) look(box string, behind uint32) (s sight, err error) {
 	return s, nil
 }
 
+// isCurrent reports whether the node opens a mailbox without a warning of stale data.
+func (l *link) isCurrent() bool {
+	reply, _, err := l.do("EXAMINE INBOX")
+	return err == nil && !strings.Contains(strings.Join(reply, "\n"), "* NO [UNAVAILABLE]")
+}
+
 // decimal is the value of digits.
 func decimal(digits string) uint64 {
 	v, _ := strconv.ParseUint(digits, 10, 64) // a regular expression has seen them
@@ -66,10 +73,12 @@ func decimal(digits string) uint64 {
 
 // observing looks at all mailboxes on one node, time and again: what it has
 // seen there never goes back, and a UID is always that of the same message.
+// After a power cut the node may show less, but only while it warns of that.
 func (tr *trial) observing(i int) {
 	type place struct{ account, box string }
 	before := map[place]sight{}
 	random := harness.WorkerRandom(100 + i)
+	recoveredCuts := int32(0)
 	for !tr.over(random) {
 		for account, boxes := range harness.MailboxesOfTrial {
 			l, err := newLink(tr.c, i, account, password)
@@ -77,6 +86,14 @@ func (tr *trial) observing(i int) {
 				tr.complain(err)
 				continue
 			}
+
+			cuts := tr.powerCuts[i].Load()
+			if cuts > recoveredCuts && !l.isCurrent() {
+				l.Close()
+				continue
+			}
+			recoveredCuts = cuts
+
 			for _, box := range boxes {
 				at := place{account, box}
 				was := before[at]
