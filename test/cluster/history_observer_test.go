@@ -88,11 +88,10 @@ func (tr *trial) observing(i int) {
 			}
 
 			cuts := tr.powerCuts[i].Load()
-			if cuts > recoveredCuts && !l.isCurrent() {
-				l.Close()
-				continue
+			replaying := cuts > recoveredCuts && !l.isCurrent()
+			if !replaying {
+				recoveredCuts = cuts
 			}
-			recoveredCuts = cuts
 
 			for _, box := range boxes {
 				at := place{account, box}
@@ -108,6 +107,9 @@ func (tr *trial) observing(i int) {
 				}
 				for _, m := range now.messages {
 					tr.uids.note(account, box, now.validity, m)
+				}
+				if replaying {
+					continue
 				}
 				if was.validity != 0 && was.validity != now.validity || now.next < was.next || now.modseq < was.modseq {
 					tr.c.T.Errorf("node %d, %s of %s goes back: UIDVALIDITY %d to %d, UIDNEXT %d to %d, HIGHESTMODSEQ %d to %d",
