@@ -57,9 +57,14 @@ fuzz-storage: FUZZED := backup format raft storage
 fuzz-others: FUZZED := $(addprefix :!,internal imap smtp spam spf backup format raft storage)
 fuzz-internal fuzz-mail fuzz-storage fuzz-others:
 	@found=$$(git grep -Eo '^func Fuzz\w*' -- $(FUZZED)) || exit 1; \
+	fuzz() { \
+	  out=$$($(GO) test -vet=off -run '^$$' -fuzz "^$${1#*:}\$$" -fuzztime $(or $(FUZZTIME),20s) ./$${1%:*} 2>&1); \
+	  result=$$?; printf '%s\n' "$$out"; return $$result; \
+	}; \
+	only_time_ended() { printf '%s\n' "$$out" | grep -qx '    context deadline exceeded'; }; \
 	status=0; for fuzzer in $$(echo "$$found" | sed 's,/[^/]*:func ,:,'); do \
 	  echo "== $$fuzzer"; \
-	  $(GO) test -vet=off -run '^$$' -fuzz "^$${fuzzer#*:}\$$" -fuzztime $(or $(FUZZTIME),20s) ./$${fuzzer%:*} || status=1; \
+	  fuzz $$fuzzer || { only_time_ended && fuzz $$fuzzer; } || status=1; \
 	done; exit $$status
 
 nemesis: nemesis-mail nemesis-sql nemesis-outbox ## torment three nodes for ten minutes under each load
