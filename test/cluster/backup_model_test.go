@@ -66,6 +66,7 @@ func newBackupModel(t *testing.T, seed uint64) *backupModel {
 }
 
 func (m *backupModel) mishaps() map[string]func() {
+	hoursAhead := 17520
 	return map[string]func(){
 		"a copy": func() {
 			c := copyOf(m.Office)
@@ -84,7 +85,8 @@ func (m *backupModel) mishaps() map[string]func() {
 		},
 		"a clock ahead": func() {
 			before := m.Value(m.Run("backup status"), "id")
-			m.setClock("17520h")
+			hoursAhead += 48 // no backup is due at the time of the previous jump
+			m.setClock(fmt.Sprint(hoursAhead, "h"))
 			m.Wait("backing up", func() bool { return m.Value(m.Run("backup status"), "id") != before })
 			m.setClock("0s")
 		},
