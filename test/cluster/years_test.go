@@ -102,8 +102,22 @@ func (s *deployment) await(broken func() string) {
 			return
 		}
 		if time.Since(begun) > 2*harness.Patience {
-			s.t.Fatalf("%s\nfindings: %q\nalerts: %q\n%s", amiss, s.problems(), s.firing(), s.first().Tail())
+			s.t.Errorf("%s\nfindings: %q\nalerts: %q", amiss, s.problems(), s.firing())
+			s.logState()
+			s.t.FailNow()
 		}
+	}
+}
+
+// logState shows the queue, what waits, and the end of each node's log. It ends the nodes.
+func (s *deployment) logState() {
+	for _, line := range []string{"queue list", "waiting"} {
+		out, err := s.first().Try("", strings.Fields(line)...)
+		s.t.Logf("trivet %s: %s (error: %v)", line, out, err)
+	}
+
+	for _, m := range s.machines {
+		s.t.Logf("%s:\n%s", m.id, m.Last(64<<10))
 	}
 }
 
