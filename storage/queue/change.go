@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	gatestate "trivet/internal/feature/gate/state"
 	"trivet/storage/engine"
 )
 
@@ -21,6 +22,8 @@ const (
 	QueueErase                        // remove without a bounce
 	// QueueMute discards a pending delivery status notification that cannot be delivered.
 	QueueMute
+
+	queueHoldInherited // see [Store.HoldInherited]
 )
 
 // DroppedReply is the SMTP reply recorded for a recipient that an administrator dropped.
@@ -90,7 +93,7 @@ func applyChangeQueue(t *engine.Tx, b changeQueue) (any, error) {
 			continue
 		}
 
-		if q.state == StateHeld && b.Change != QueueMute {
+		if q.state == StateHeld && b.Change != QueueMute && b.Change != queueHoldInherited {
 			if err := forgetInherited(t, id); err != nil {
 				return nil, err
 			}
@@ -119,6 +122,11 @@ func (r *recording) change(change QueueChange, id int64, q queuedRecipient) (boo
 	case change == QueueHold && q.state == StateDue:
 		kind = EventHeld
 		_, err = r.DB.Exec("UPDATE queue_recipient SET state = 2 WHERE id = ?", id)
+	case change == queueHoldInherited && q.state == StateDue && r.Level >= gatestate.InheritLevel:
+		if _, err := r.DB.Exec("INSERT OR IGNORE INTO queue_inherited VALUES (?)", id); err != nil {
+			return false, err
+		}
+		return r.change(QueueHold, id, q)
 	case change == QueueDrop && !done && q.sender != "" && q.notify.Wants(NotifyFailure):
 		kind = EventDropped
 		_, err = r.DB.Exec(`UPDATE queue_recipient SET state = 4, notice = 1, attempted = ?,

@@ -31,6 +31,15 @@ func noteInherited(t *engine.Tx, before int64) error {
 	return err
 }
 
+// HoldInherited holds due recipients because this cluster is a copy, and counts them. Unlike [QueueHold]
+// it is no decision about those that are held already, so several nodes may do it at once.
+func (s *Store) HoldInherited(ctx context.Context, recipients []int64) (int, error) {
+	if s.engine.Level() < gatestate.InheritLevel {
+		return s.ChangeQueue(ctx, QueueHold, recipients)
+	}
+	return s.ChangeQueue(ctx, queueHoldInherited, recipients)
+}
+
 // forgetInherited removes the record that a recipient is held only because of a restore or a copy.
 func forgetInherited(t *engine.Tx, id int64) error {
 	_, err := t.DB.Exec("DELETE FROM queue_inherited WHERE id = ?", id)

@@ -78,7 +78,7 @@ func (p *part) holdOldQueue(ctx context.Context) (held int, _ error) {
 				old = append(old, entry.ID)
 			}
 		}
-		count, err := p.Store.ChangeQueue(ctx, storage.QueueHold, old)
+		count, err := p.Store.HoldInherited(ctx, old)
 		if err != nil {
 			return held, err
 		}
