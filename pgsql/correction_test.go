@@ -37,6 +37,7 @@ func TestDefinitionsKeepTheirResults(t *testing.T) {
 	}
 }
 
+// The check and the bounds accept a day of 2024, as in 0.3.0 and unlike in PostgreSQL.
 func TestCastOfADateToTextKeepsIndexesAndDefinitions(t *testing.T) {
 	t.Parallel()
 	conn := connect(t, startTrivetIn(t, "postgresql"))
