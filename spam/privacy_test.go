@@ -61,6 +61,12 @@ type lockedLedger struct {
 	mu sync.Mutex
 }
 
+func (l *lockedLedger) Key(ctx context.Context) (*Key, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.fakeLedger.Key(ctx)
+}
+
 func (l *lockedLedger) Generation() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
