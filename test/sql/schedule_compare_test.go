@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -165,126 +164,6 @@ func (c *comparison) step(session int, sql string) {
 func (c *comparison) last(session int) *sentStatement {
 	return &c.sent[session][len(c.sent[session])-1]
 }
-
-func (c *comparison) timesSent(part string) (count int) {
-	for _, s := range slices.Concat(c.sent[:]...) {
-		count += strings.Count(s.sql, part)
-	}
-	return count
-}
-
-func (c *comparison) hasLocked(session int) bool {
-	return slices.ContainsFunc(c.sent[session], func(s sentStatement) bool {
-		return strings.Contains(s.sql, " FOR ") || strings.Contains(s.sql, "LOCK ")
-	})
-}
-
-// allowance returns why a session's result may differ from PostgreSQL's, or "".
-// waiters are the sessions that waited before the step.
-func (c *comparison) allowance(session int, waiters []int) string {
-	got, want := c.ours.results[session], c.theirs.results[session]
-	sql := c.last(session).sql
-	resumed := slices.Contains(waiters, session)
-	lostItsRow := strings.HasSuffix(want, " 0") && !strings.Contains(sql, "INSERT") || want == "error 23503"
-
-	switch {
-	case want == "error 40P01":
-		return "a deadlock has another victim, or none"
-	case resumed && len(waiters) > 1 && !isRefusal(got) && (want != "error 40001" || got == stillWaits),
-		resumed && len(waiters) > 1 && isViolation(got) && want == stillWaits:
-		return "several waiters resume in another order"
-	case resumed && !isRefusal(got) && (lostItsRow || strings.Contains(sql, "(SELECT")):
-		return "a statement starts again after a wait"
-	case (want == stillWaits || got == stillWaits && !strings.Contains(sql, plainRead)) && c.timesSent(plainRead) > 0 && c.timesSent("ALTER") > 0:
-		return "plain readers take no lock"
-	case got == stillWaits && strings.Contains(sql, "CREATE INDEX") && c.timesSent("CREATE INDEX") > 1:
-		return "the indexes of a table are built in turn"
-	case isViolation(want) && (got == stillWaits || got == "error 40P01"),
-		want == stillWaits && isViolation(got) && c.timesSent("DELETE FROM cart") > 0:
-		return "of a lock and a violation, the other is noticed first"
-	case !isRefusal(got) && got != stillWaits && slices.ContainsFunc(waiters, c.waitsWithRows):
-		return "a waiter's rows give way to those that it waits for"
-	case !isRefusal(got) && got != stillWaits && c.peerLocksMore(want):
-		return "PostgreSQL locks more than it documents"
-	case want == stillWaits && (got == "COMMIT" || resumed && !isRefusal(got)) && strings.Contains(c.rows, "seat"):
-		return "the writer of a deferred key does not wait for a later one"
-	case want == stillWaits && got == "error 40P01" && sql == "COMMIT" && c.closesCycleOfPlaces(session, waiters):
-		return "a COMMIT waits for the writers of a deferred key in another order"
-	case c.levels[session] == readCommitted:
-		return ""
-	}
-	return c.snapshotAllowance(session, got, want)
-}
-
-func (c *comparison) waitsWithRows(session int) bool {
-	sql := c.last(session).sql
-	return strings.Contains(sql, "id >=") || strings.Contains(sql, "DELETE FROM cart")
-}
-
-// closesCycleOfPlaces reports whether a session and a waiting COMMIT have each taken a place before the other.
-// PostgreSQL may not notice, because they first wait for a third writer.
-func (c *comparison) closesCycleOfPlaces(session int, waiters []int) bool {
-	return slices.ContainsFunc(waiters, func(other int) bool {
-		return c.last(other).sql == "COMMIT" && c.tookPlaceBefore(session, other) && c.tookPlaceBefore(other, session)
-	})
-}
-
-func (c *comparison) tookPlaceBefore(first, second int) bool {
-	return slices.ContainsFunc([]int{1, 2, 3, 4}, func(place int) bool {
-		at := c.whenPlaceWasTaken(first, place)
-		return at >= 0 && at < c.whenPlaceWasTaken(second, place)
-	})
-}
-
-// whenPlaceWasTaken returns the line of the history in which a session first wrote a seat's place, or -1.
-func (c *comparison) whenPlaceWasTaken(session, place int) int {
-	const write = `^%s: .*(INTO seat .*, %d \+ 1\) -> INSERT|seat SET place = %d .* -> UPDATE 1)`
-	pattern := regexp.MustCompile(fmt.Sprintf(write, sessionName(session), place-1, place))
-	return slices.IndexFunc(c.history, func(line string) bool {
-		undone := strings.Contains(line, "SAVEPOINT s;")
-		return !undone && pattern.MatchString(line)
-	})
-}
-
-// peerLocksMore reports whether a result of PostgreSQL may come from a needless lock. It locks the parent of a row
-// that is updated twice, keeps waiters of a function's block after ROLLBACK TO, and takes an update of a row that
-// was locked FOR UPDATE for a change of its key.
-func (c *comparison) peerLocksMore(want string) bool {
-	updatesTwice := func(sent []sentStatement) bool {
-		return strings.Count(fmt.Sprint(sent), "UPDATE line")+strings.Count(fmt.Sprint(sent), "UPDATE late") > 1
-	}
-
-	return slices.ContainsFunc(c.sent[:], updatesTwice) ||
-		want == stillWaits && c.timesSent("try_lock") > 0 && c.timesSent("ROLLBACK TO") > 0 ||
-		want == "error 40001" && c.timesSent("UPDATE cart") > 0 && c.timesSent("FOR UPDATE") > 0
-}
-
-// snapshotAllowance is like allowance for a transaction with a snapshot.
-func (c *comparison) snapshotAllowance(session int, got, want string) string {
-	const conflict = "error 40001"
-	validates := c.levels[session] == serializable
-	redefines := c.timesSent("ALTER")+c.timesSent("CREATE") > 0
-
-	switch {
-	case validates && (got == conflict || want == conflict):
-		return "serializable transactions fail at other points"
-	case validates && (c.hasLocked(session) || c.changesKeys || redefines):
-		return "a serializable snapshot advances"
-	case c.changesKeys && (got == conflict || isViolation(got) || got == "COMMIT" && isError(want)):
-		return "keys are checked against the snapshot, and deferred ones against the present rows"
-	case want == conflict && !isRefusal(got) && strings.Contains(c.last(session).sql, "SKIP LOCKED"):
-		return "a locked row is skipped although it has changed"
-	case got == conflict && redefines:
-		return "the schema is that of the snapshot"
-	}
-	return ""
-}
-
-// isRefusal reports whether a result is an error of the server. A function's RAISE is its answer to the rows that it
-// has read, and differs whenever its return value would.
-func isRefusal(result string) bool { return isError(result) && result != "error P0001" }
-
-func isViolation(result string) bool { return strings.HasPrefix(result, "error 23") }
 
 func (c *comparison) checkRows() {
 	if c.violations != "" {
