@@ -12,9 +12,11 @@ import (
 // lock meanwhile show the order in which they are locked.
 var lockOrders = []struct{ name, sql, free, freeInPostgreSQL string }{
 	{"one statement", "INSERT INTO child VALUES (1, 3), (2, 2), (3, 1)", "3", "1"},
+	// COMMIT takes 3 in the order of the statements, and after the conflict 1 by rowid.
 	{"deferred", "INSERT INTO late VALUES (1, 3); INSERT INTO late VALUES (2, 2); INSERT INTO late VALUES (3, 1)", "SELECT 0", "1"},
 	{"several statements", "INSERT INTO child VALUES (1, 3); INSERT INTO child VALUES (2, 2); INSERT INTO child VALUES (3, 1)", "1", "1"},
 	{"explicit", "SELECT id FROM parent ORDER BY id DESC FOR KEY SHARE; INSERT INTO late VALUES (1, 3), (2, 2), (3, 1)", "1", "1"},
+	{"explicit, without an index", "SELECT id FROM parent ORDER BY n - id FOR UPDATE; UPDATE parent SET n = 1", "1", "1"},
 }
 
 func TestLockOrder(t *testing.T) {

@@ -53,7 +53,7 @@ func (c *comparison) allowance(session int, waiters []int) string {
 		return "the writer of a deferred key does not wait for a later one"
 	case want == stillWaits && got == "error 40P01" && sql == "COMMIT" && c.closesCycleOfPlaces(session, waiters):
 		return "a COMMIT waits for the writers of a deferred key in another order"
-	case (got == stillWaits || got == "error 40P01") && c.needsCartLockedEarly(session, waiters):
+	case slices.ContainsFunc(waiters, func(other int) bool { return c.meetsEarlyLock(session, other) }):
 		return "a COMMIT locks the parents of deferred keys in another order"
 	case c.levels[session] == readCommitted:
 		return ""
@@ -93,27 +93,48 @@ func (c *comparison) whenPlaceWasTaken(session, place int) int {
 
 var (
 	lockOfCart      = regexp.MustCompile(`FROM cart WHERE id = (\d)`)
-	referenceToCart = regexp.MustCompile(`(?:INTO late VALUES \(|late SET cart = )(\d)`)
+	referenceToCart = regexp.MustCompile(`INTO late VALUES \((\d)`)
 )
 
-// needsCartLockedEarly reports whether a session needs a cart that a waiting COMMIT has referred to after a higher
-// one. Trivet has locked it already, while PostgreSQL may still wait for the higher one.
-func (c *comparison) needsCartLockedEarly(session int, waiters []int) bool {
+// meetsEarlyLock reports whether a session has met the lock of a COMMIT that waits for a higher cart, to which it
+// referred earlier. PostgreSQL has not taken that lock yet. Only the holder of the higher cart has a deadlock.
+func (c *comparison) meetsEarlyLock(session, committer int) bool {
 	needed := lockOfCart.FindStringSubmatch(c.last(session).sql)
+	if needed == nil || c.last(committer).sql != "COMMIT" || c.hasLockedCart(session, needed[1]) {
+		return false
+	}
 
-	return needed != nil && slices.ContainsFunc(waiters, func(other int) bool {
-		carts := c.cartsReferredTo(other)
-		at := slices.Index(carts, needed[1])
-		return c.last(other).sql == "COMMIT" && at > 0 && slices.Max(carts[:at]) > needed[1]
+	carts := c.cartsReferredTo(committer)
+	earlier := carts[:max(0, slices.Index(carts, needed[1]))]
+	for holder := range c.levels {
+		holdsHigher := func(cart string) bool { return cart > needed[1] && c.hasLockedCart(holder, cart) }
+		want := stillWaits
+		if holder == session {
+			want = "error 40P01"
+		}
+
+		if holder != committer && slices.ContainsFunc(earlier, holdsHigher) && c.last(session).result == want {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *comparison) hasLockedCart(session int, cart string) bool {
+	return slices.ContainsFunc(c.sent[session], func(s sentStatement) bool {
+		return strings.Contains(s.sql, "FROM cart WHERE id = "+cart) && (s.result == "DELETE 1" || s.result == "[0]")
 	})
 }
 
-// cartsReferredTo returns the carts of a session's deferred references, in the order of its statements.
+// cartsReferredTo returns the carts of the deferred references that a session has inserted and kept, in their order.
 func (c *comparison) cartsReferredTo(session int) (carts []string) {
 	for _, s := range c.sent[session] {
 		found := referenceToCart.FindStringSubmatch(s.sql)
-		kept := strings.HasSuffix(s.result, " 1") && !strings.Contains(s.sql, "SAVEPOINT s;")
-		if found != nil && kept {
+		switch {
+		case strings.Contains(s.sql, "SAVEPOINT s;"): // it is undone
+		case strings.Contains(s.sql, "DELETE FROM late WHERE who = '"+sessionName(session)):
+			carts = nil
+		case found != nil:
 			carts = append(carts, found[1])
 		}
 	}
