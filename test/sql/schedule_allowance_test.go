@@ -97,17 +97,18 @@ var (
 )
 
 // meetsEarlyLock reports whether a session has met the lock of a COMMIT that waits for a higher cart, to which it
-// referred earlier. PostgreSQL has not taken that lock yet. Only the holder of the higher cart has a deadlock.
+// referred earlier. PostgreSQL has not taken that lock yet. A deadlock is allowed only for the holder of the
+// higher cart; rarer forms of this difference still fail the test.
 func (c *comparison) meetsEarlyLock(session, committer int) bool {
 	needed := lockOfCart.FindStringSubmatch(c.last(session).sql)
-	if needed == nil || c.last(committer).sql != "COMMIT" || c.hasLockedCart(session, needed[1]) {
+	if needed == nil || c.last(committer).sql != "COMMIT" || c.holdsCart(session, needed[1]) {
 		return false
 	}
 
 	carts := c.cartsReferredTo(committer)
 	earlier := carts[:max(0, slices.Index(carts, needed[1]))]
 	for holder := range c.levels {
-		holdsHigher := func(cart string) bool { return cart > needed[1] && c.hasLockedCart(holder, cart) }
+		holdsHigher := func(cart string) bool { return cart > needed[1] && c.holdsCart(holder, cart) }
 		want := stillWaits
 		if holder == session {
 			want = "error 40P01"
@@ -120,10 +121,29 @@ func (c *comparison) meetsEarlyLock(session, committer int) bool {
 	return false
 }
 
-func (c *comparison) hasLockedCart(session int, cart string) bool {
-	return slices.ContainsFunc(c.sent[session], func(s sentStatement) bool {
+func (c *comparison) holdsCart(session int, cart string) bool {
+	return slices.ContainsFunc(c.inEffect(session), func(s sentStatement) bool {
 		return strings.Contains(s.sql, "FROM cart WHERE id = "+cart) && (s.result == "DELETE 1" || s.result == "[0]")
 	})
+}
+
+// inEffect returns the statements of a session's open transaction that it has not rolled back.
+func (c *comparison) inEffect(session int) (kept []sentStatement) {
+	if len(c.sent[session]) == 0 || !strings.HasPrefix(c.sent[session][0].sql, "BEGIN") {
+		return nil
+	}
+
+	for _, s := range c.sent[session] {
+		switch {
+		case s.sql == "ROLLBACK TO s": // a savepoint covers one statement
+			kept = kept[:len(kept)-1]
+		case s.sql == "ROLLBACK", s.sql == "COMMIT" && s.result != stillWaits:
+			return nil
+		default:
+			kept = append(kept, s)
+		}
+	}
+	return kept
 }
 
 // cartsReferredTo returns the carts of the deferred references that a session has inserted and kept, in their order.
