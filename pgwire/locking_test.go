@@ -106,6 +106,13 @@ var lockingScripts = map[string]string{
 		B: BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO invoice (who) VALUES ('b') RETURNING n -> 1
 		A: COMMIT -> COMMIT
 		B: COMMIT -> 40001`,
+	"the free key of a rolled-back INSERT is no read": `
+		A: BEGIN ISOLATION LEVEL SERIALIZABLE; SAVEPOINT s; INSERT INTO parent VALUES (4, 'd'); ROLLBACK TO s
+		B: BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO parent VALUES (4, 'd'); SELECT count(*) FROM note; COMMIT -> COMMIT
+		A: INSERT INTO note VALUES (0, '4 is free'); COMMIT -> COMMIT
+		A: BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM parent WHERE id = 5 -> 0
+		B: BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO parent VALUES (5, 'e'); SELECT count(*) FROM note; COMMIT -> COMMIT
+		A: INSERT INTO note VALUES (0, '5 is free'); COMMIT -> 40001`,
 	"serializable transactions have no write skew": `
 		A: BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO note SELECT 0, count(*) FROM child
 		B: BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO child SELECT count(*), 1 FROM note
