@@ -36,7 +36,8 @@ func (c *comparison) allowance(session int, waiters []int) string {
 	case resumed && len(waiters) > 1 && !isRefusal(got) && (want != "error 40001" || got == stillWaits),
 		resumed && len(waiters) > 1 && isViolation(got) && want == stillWaits:
 		return "several waiters resume in another order"
-	case resumed && !isRefusal(got) && (lostItsRow || strings.Contains(sql, "(SELECT")):
+	case resumed && !isRefusal(got) && (lostItsRow || strings.Contains(sql, "(SELECT")),
+		resumed && want == "DELETE 0" && got == "error 23503" && c.deletesCartInUse(sql):
 		return "a statement starts again after a wait"
 	case (want == stillWaits || got == stillWaits && !strings.Contains(sql, plainRead)) && c.timesSent(plainRead) > 0 && c.timesSent("ALTER") > 0:
 		return "plain readers take no lock"
@@ -49,7 +50,8 @@ func (c *comparison) allowance(session int, waiters []int) string {
 		return "a waiter's rows give way to those that it waits for"
 	case !isRefusal(got) && got != stillWaits && c.peerLocksMore(want):
 		return "PostgreSQL locks more than it documents"
-	case want == stillWaits && (got == "COMMIT" || resumed && !isRefusal(got)) && strings.Contains(c.rows, "seat"):
+	case want == stillWaits && (got == "COMMIT" || resumed && !isRefusal(got)) && strings.Contains(c.rows, "seat"),
+		want == stillWaits && got == "error 23505" && sql == "COMMIT" && c.hasDuplicateAnyway(session):
 		return "the writer of a deferred key does not wait for a later one"
 	case want == stillWaits && got == "error 40P01" && sql == "COMMIT" && c.closesCycleOfPlaces(session, waiters):
 		return "a COMMIT waits for the writers of a deferred key in another order"
@@ -74,27 +76,58 @@ func (c *comparison) closesCycleOfPlaces(session int, waiters []int) bool {
 	})
 }
 
+var places = []int{1, 2, 3, 4}
+
 func (c *comparison) tookPlaceBefore(first, second int) bool {
-	return slices.ContainsFunc([]int{1, 2, 3, 4}, func(place int) bool {
-		at := c.whenPlaceWasTaken(first, place)
-		return at >= 0 && at < c.whenPlaceWasTaken(second, place)
+	return slices.ContainsFunc(places, func(place int) bool {
+		takers := c.takersOf(place)
+		at := slices.Index(takers, first)
+		return at >= 0 && at < slices.Index(takers, second)
 	})
 }
 
-// whenPlaceWasTaken returns the line of the history in which a session first wrote a seat's place, or -1.
-func (c *comparison) whenPlaceWasTaken(session, place int) int {
-	const write = `^%s: .*(INTO seat .*, %d \+ 1\) -> INSERT|seat SET place = %d .* -> UPDATE 1)`
-	pattern := regexp.MustCompile(fmt.Sprintf(write, sessionName(session), place-1, place))
-	return slices.IndexFunc(c.history, func(line string) bool {
-		undone := strings.Contains(line, "SAVEPOINT s;")
-		return !undone && pattern.MatchString(line)
+// hasDuplicateAnyway reports whether a session has taken a place that is a duplicate whatever its later writers do:
+// it has taken it twice, or a committed row has it that nobody is changing.
+func (c *comparison) hasDuplicateAnyway(session int) bool {
+	return slices.ContainsFunc(places, func(place int) bool {
+		takers := c.takersOf(place)
+		at := slices.Index(takers, session)
+		later := takers[at+1:]
+		if at < 0 || len(later) == 0 {
+			return false
+		}
+
+		settled := fmt.Sprintf("SELECT id FROM seat WHERE place = %d FOR SHARE SKIP LOCKED", place)
+		return slices.Contains(later, session) || c.theirs.must(settled) != "SELECT 0"
 	})
+}
+
+// takersOf returns the session of each write of a seat's place, in their order.
+func (c *comparison) takersOf(place int) (sessions []int) {
+	const write = `INTO seat .*, %d \+ 1\) -> INSERT|seat SET place = %d .* -> UPDATE 1`
+	pattern := regexp.MustCompile(fmt.Sprintf(write, place-1, place))
+
+	for _, line := range c.history {
+		undone := strings.Contains(line, "SAVEPOINT s;")
+		if !undone && pattern.MatchString(line) {
+			sessions = append(sessions, int(line[0]-'A'))
+		}
+	}
+	return sessions
 }
 
 var (
 	lockOfCart      = regexp.MustCompile(`FROM cart WHERE id = (\d)`)
 	referenceToCart = regexp.MustCompile(`INTO late VALUES \((\d)`)
 )
+
+// deletesCartInUse reports whether the cart of a DELETE exists in PostgreSQL and is referred to. PostgreSQL overlooks
+// one that was deleted and inserted again during the wait.
+func (c *comparison) deletesCartInUse(sql string) bool {
+	const users = "SELECT cart FROM line WHERE cart = %[1]s UNION SELECT cart FROM late WHERE cart = %[1]s"
+	cart := lockOfCart.FindStringSubmatch(sql)
+	return cart != nil && c.theirs.must(fmt.Sprintf(users, cart[1])) != "SELECT 0"
+}
 
 // meetsEarlyLock reports whether a session has met the lock of a COMMIT that waits for a higher cart, to which it
 // referred earlier. PostgreSQL has not taken that lock yet. A deadlock is allowed only for the holder of the
