@@ -87,17 +87,9 @@ func (w *worker) transact(t *transaction) *client {
 	if reused && c.broken && !t.opened {
 		c = w.repeat(t, c)
 	}
-	if t.refusesReturnPath() {
-		t.returnPath = ""
-		c = w.repeat(t, c)
-	}
-	if t.extensionRefused && !c.plain {
-		q.hints.disableExtensions(c.host, q.cfg.Now())
-		t.deferRefusals()
-		c.broken = true
-		c = w.repeat(t, c)
-	}
-	if t.refusesContent() && q.wrapLongLines(context.WithoutCancel(w.ctx), t) {
+
+	var tried fallbacks
+	for w.fallBack(t, c, &tried) {
 		c = w.repeat(t, c)
 	}
 
@@ -108,6 +100,29 @@ func (w *worker) transact(t *transaction) *client {
 		w.drop()
 	}
 	return c
+}
+
+// fallbacks records what was tried with one server.
+type fallbacks struct{ plain, wrapped bool }
+
+// fallBack gives up something that the server has refused, and reports whether there was anything. A server may
+// object in any order, but each thing is given up only once.
+func (w *worker) fallBack(t *transaction, c *client, tried *fallbacks) bool {
+	switch {
+	case t.refusesReturnPath():
+		t.returnPath = ""
+	case t.extensionRefused && !c.plain && !tried.plain:
+		w.q.hints.disableExtensions(c.host, w.q.cfg.Now())
+		t.deferRefusals()
+		tried.plain = true
+		c.broken = true
+	case t.refusesContent() && !tried.wrapped:
+		tried.wrapped = true
+		return w.q.wrapLongLines(context.WithoutCancel(w.ctx), t)
+	default:
+		return false
+	}
+	return true
 }
 
 // sendOnce runs a transaction. A server on which it breaks off is then spared the optional extensions.

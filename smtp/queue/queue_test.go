@@ -459,6 +459,32 @@ func TestBrokenExtensions(t *testing.T) {
 	}
 }
 
+// A server may name its objections one at a time, and in any order.
+func TestFallbacksInAnyOrder(t *testing.T) {
+	f := newFixture(t)
+	f.zone.host("example.net", "192.0.2.1")
+	long := strings.Repeat("x", 2000)
+	r := f.remote("192.0.2.1", func(r *remote) {
+		r.final = func(m received) string {
+			switch {
+			case strings.Contains(m.data, long):
+				return "550 Maximum line length exceeded"
+			case !strings.Contains(m.mail, "<alice@example.org>"):
+				return "554 5.7.1 Only alice@example.org may send"
+			}
+			return ""
+		}
+	})
+
+	f.start()
+	f.send(sample+long+"\r\n", func(o *storage.Outbound) { o.OwnReturnPath = true }, "bob@example.net")
+	f.drained()
+
+	if len(r.got()) != 1 || len(f.inbox()) != 0 {
+		t.Fatalf("got %d messages and %d reports, want one message and no report", len(r.got()), len(f.inbox()))
+	}
+}
+
 func TestStalledDestinationDelaysNoOther(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("greedy.example", "192.0.2.1")

@@ -340,7 +340,7 @@ func (s *farSession) data() {
 
 	message, err := s.text.ReadDotBytes()
 	if err == nil {
-		s.end(message)
+		s.end("END", message)
 	}
 }
 
@@ -352,14 +352,14 @@ func (s *farSession) bdat(argument string) {
 		return
 	}
 
-	if refusal := s.replies["BDAT"]; refusal != "" {
-		s.reply("", refusal) // a server that lacks the command does not judge its content
-		return
+	if s.replies["BDAT"] != "" {
+		s.end("BDAT", message)
+	} else {
+		s.end("END", message)
 	}
-	s.end(message)
 }
 
-func (s *farSession) end(message []byte) {
+func (s *farSession) end(step string, message []byte) {
 	for line := range bytes.Lines(message) {
 		if s.maxLine > 0 && len(line) > s.maxLine {
 			s.reply("", "550 Maximum line length exceeded")
@@ -367,10 +367,10 @@ func (s *farSession) end(message []byte) {
 		}
 	}
 
-	if cmp.Or(s.replies["END"], "250")[0] == '2' {
+	if cmp.Or(s.replies[step], "250")[0] == '2' {
 		s.store(message)
 	}
-	s.reply("END", "250 2.0.0 Ok")
+	s.reply(step, "250 2.0.0 Ok")
 }
 
 func (s *farSession) store(message []byte) {
