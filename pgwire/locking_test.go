@@ -106,13 +106,6 @@ var lockingScripts = map[string]string{
 		B: BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO invoice (who) VALUES ('b') RETURNING n -> 1
 		A: COMMIT -> COMMIT
 		B: COMMIT -> 40001`,
-	"the free key of a rolled-back INSERT is no read": `
-		A: BEGIN ISOLATION LEVEL SERIALIZABLE; SAVEPOINT s; INSERT INTO parent VALUES (4, 'd'); ROLLBACK TO s
-		B: BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO parent VALUES (4, 'd'); SELECT count(*) FROM note; COMMIT -> COMMIT
-		A: INSERT INTO note VALUES (0, '4 is free'); COMMIT -> COMMIT
-		A: BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM parent WHERE id = 5 -> 0
-		B: BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO parent VALUES (5, 'e'); SELECT count(*) FROM note; COMMIT -> COMMIT
-		A: INSERT INTO note VALUES (0, '5 is free'); COMMIT -> 40001`,
 	"serializable transactions have no write skew": `
 		A: BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO note SELECT 0, count(*) FROM child
 		B: BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO child SELECT count(*), 1 FROM note
@@ -235,6 +228,8 @@ func TestSerializableValidatesReads(t *testing.T) {
 		"a generated column":   {"ALTER TABLE note ADD token uuid DEFAULT gen_random_uuid(); COMMIT; BEGIN", "", "COMMIT"},
 		"a read after a lock":  {"SELECT 1", "SELECT 1 FROM parent WHERE id = 1 FOR UPDATE; SELECT total()", "COMMIT"},
 		"large, another table": {tooLarge + "DELETE FROM note", "", "COMMIT"},
+		"large, insert undone": {tooLarge + "SAVEPOINT s; INSERT INTO parent VALUES (7, 'g'); ROLLBACK TO s", "", "40001"},
+		"large, insert kept":   {tooLarge + "SAVEPOINT s; INSERT INTO parent VALUES (8, 'h'); SAVEPOINT u; ROLLBACK TO u; RELEASE s", "DELETE FROM note", "COMMIT"},
 		"large, that table":    {tooLarge + "SELECT total()", "", "40001"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -323,4 +318,35 @@ func TestFailedOpeningInsertIsARead(t *testing.T) {
 		A: ROLLBACK TO s
 		B: BEGIN ISOLATION LEVEL SERIALIZABLE; DELETE FROM parent WHERE id = 3; SELECT count(*) FROM note; COMMIT
 		A: INSERT INTO note VALUES (0, 'parent 3 exists'); COMMIT -> 40001`)
+}
+
+// An undone INSERT has shown that its key is free, and no longer locks it.
+func TestUndoneInsertIsARead(t *testing.T) {
+	s := prepareIsolation(t, newFixture(t).sessions("postgresql", 2))
+	interleave(t, s, "A: CREATE FUNCTION probe() RETURNS void LANGUAGE plpgsql AS "+
+		"$$BEGIN INSERT INTO parent VALUES (4, 'd'); RAISE 'free'; EXCEPTION WHEN raise_exception THEN NULL; END$$")
+
+	for name, probe := range map[string]string{
+		"savepoint": "SAVEPOINT s; INSERT INTO parent VALUES (4, 'd'); ROLLBACK TO s",
+		"opening":   "SAVEPOINT s; INSERT INTO parent VALUES (4, 'd') RETURNING id; ROLLBACK TO s",
+		"exception": "SELECT probe()",
+		"nested":    "SAVEPOINT s; SAVEPOINT s; INSERT INTO parent VALUES (4, 'd'); RELEASE s; SAVEPOINT s; RELEASE s; ROLLBACK TO S",
+		"again":     "SAVEPOINT s; ROLLBACK TO s; INSERT INTO parent VALUES (4, 'd'); SAVEPOINT u; ROLLBACK TO s",
+	} {
+		t.Run(name, func(t *testing.T) {
+			begin := "A: ROLLBACK; DELETE FROM parent WHERE id > 3\nA: " + beginSerializable + probe
+			interleave(t, s, begin+`
+				B: INSERT INTO parent VALUES (5, 'e')
+				A: INSERT INTO note VALUES (0, '4 is free'); COMMIT -> COMMIT`)
+
+			interleave(t, s, begin+`
+				B: INSERT INTO parent VALUES (4, 'd')
+				A: INSERT INTO note VALUES (0, '4 is free'); COMMIT -> 40001`)
+
+			interleave(t, s, begin+"\nB: INSERT INTO parent VALUES (4, 'd')")
+			if got := brief(s[0], "SELECT id FROM parent WHERE id = 4 FOR UPDATE"); got != "SELECT 0" && got != "40001" {
+				t.Errorf("the row with the free key = %s, want none or 40001", got)
+			}
+		})
+	}
 }

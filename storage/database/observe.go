@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"maps"
 	mathrand "math/rand/v2"
 	"strings"
 	"time"
@@ -21,9 +22,12 @@ type observation struct {
 	privilege Privilege
 	lastID    int64
 	savepoint bool // it is SAVEPOINT, RELEASE or ROLLBACK TO
+	undoable  bool // it follows a savepoint
+	number    int  // in its [undoLog]
 	inputs
 
 	tables    map[string]bool // that it may have read, by their folded names
+	locked    map[string]bool // those that count as read once it is undone
 	digest    uint64          // of its result and its changes, or of its error
 	onlyReads bool
 	nested    bool // its functions have run further statements
@@ -59,6 +63,7 @@ type observer struct {
 	trial   bool
 	random  *mathrand.ChaCha8
 	roots   map[int64]bool // of the B-trees that were read
+	locked  map[int64]bool // those that count as read after an undo; nil if none is possible
 	changes uint64         // the sum of the digests of the changed rows
 	queries int            // the statement itself, and those of its functions
 }
@@ -67,6 +72,9 @@ type observer struct {
 func (w *workspace) observe(ctx context.Context, o *observation, sink Sink) (Outcome, error) {
 	began := time.Now()
 	v := &observer{inputs: o.inputs, roots: map[int64]bool{}}
+	if o.undoable {
+		v.locked = map[int64]bool{}
+	}
 	out, digest, err := w.runObserved(ctx, o, v, sink)
 
 	o.inputs = v.inputs
@@ -75,8 +83,14 @@ func (w *workspace) observe(ctx context.Context, o *observation, sink Sink) (Out
 	o.nested = v.queries > 1
 	o.took = time.Since(began)
 
+	if err != nil { // it is undone at once
+		maps.Copy(v.roots, v.locked)
+	}
 	tables, lookupErr := w.tablesAt(v.roots)
 	o.tables = tables
+	if lookupErr == nil && o.undoable {
+		o.locked, lookupErr = w.tablesAt(v.locked)
+	}
 	return out, cmp.Or(err, lookupErr)
 }
 
@@ -170,6 +184,9 @@ func (v *observer) noteReads(s *stmt, err error) {
 	sql := strings.ToUpper(s.source())
 	plain := strings.HasPrefix(strings.TrimSpace(sql), "INSERT INTO") && !strings.Contains(sql, "CONFLICT")
 	sqliteos.AddRoots(v.roots, s.p, err != nil || !plain)
+	if v.locked != nil {
+		sqliteos.AddRoots(v.locked, s.p, true)
+	}
 }
 
 // noteChange adds the row of the pre-update hook to the digest. Hidden rowids may differ in a trial.

@@ -175,7 +175,7 @@ func (h *routineHost) Undoable(f func() error) error {
 	var failure error
 	h.block = func() error {
 		restore := h.c.invocation.Report().Mark()
-		if failure = f(); failure != nil {
+		if failure = h.c.observer.undoable(f); failure != nil {
 			restore()
 		}
 		return failure

@@ -225,7 +225,7 @@ func (t *sharedTx) inTurn(ctx context.Context, in Statement, f func(*workspace) 
 	}
 
 	if in.Serializable && t.reads == nil {
-		t.reads = &readLog{byTable: map[string]bool{}}
+		t.reads = newReadLog()
 		t.set.Watch()
 	}
 	if in.Snapshot && !t.snapshot {
@@ -472,6 +472,9 @@ func (t *sharedTx) savepoint(w *workspace, kind StatementKind) (err error) {
 
 	if errors.Is(err, writeset.ErrNoSavepoint) {
 		return fail("3B001", "", "savepoint %q does not exist", kind.savepointName)
+	}
+	if err == nil {
+		t.reads.followSavepoint(kind)
 	}
 	return err
 }

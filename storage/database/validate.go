@@ -34,6 +34,11 @@ type readLog struct {
 	locked  bool            // a statement has taken an explicit lock
 	byTable map[string]bool // the tables that were read by statements that are not kept
 	last    *observation    // of the current attempt, or nil
+	undoLog
+}
+
+func newReadLog() *readLog {
+	return &readLog{byTable: map[string]bool{}, undoLog: undoLog{lastLocked: map[string]int{}}}
 }
 
 // statement executes the statement of a step, and observes it if the transaction is serializable.
@@ -44,13 +49,14 @@ func (t *sharedTx) statement(ctx context.Context, w *workspace, j *Job, sink Sin
 	}
 
 	o := newObservation(j)
+	o.undoable = t.set.HasSavepoint()
 	t.reads.last = o
 	out, err := w.observe(ctx, o, sink)
 
 	// Before the snapshot, statements only lock or append. Their locks protect all that they have read,
 	// unless they have failed, or a function in a default or a check has run a query.
 	if !t.snapshot && err == nil && !o.nested {
-		o.tables = nil
+		clear(o.tables)
 	}
 	return out, err
 }
@@ -78,10 +84,16 @@ func showsData(state State) bool {
 // add keeps an observation for trials. Beyond the limits it keeps only the tables, any change of which
 // then fails the validation.
 func (l *readLog) add(o *observation) {
+	l.count++
+	o.number = l.count
 	l.locked = l.locked || l.isFirstLock(o.in)
+
 	if l.closed || l.size+o.size > trialBytes || l.took+o.took > trialTime {
 		l.closed = l.closed || !o.onlyReads
 		maps.Copy(l.byTable, o.tables)
+		for table := range o.locked {
+			l.lastLocked[table] = o.number
+		}
 		return
 	}
 

@@ -215,9 +215,7 @@ func (c *comparison) differsAlone(session int) bool {
 	defer c.theirs.rollBack()
 
 	for _, s := range c.sent[session] {
-		result := resultOf(c.theirs.conns[session], s.sql)
-		lostItsKey := result == "error 23505" && s.isUndoneInsert()
-		if result != s.result && !s.showsConcurrency() && !lostItsKey {
+		if resultOf(c.theirs.conns[session], s.sql) != s.result && !s.showsConcurrency() {
 			return true
 		}
 	}
@@ -228,10 +226,4 @@ func (c *comparison) differsAlone(session int) bool {
 func (s sentStatement) showsConcurrency() bool {
 	return slices.ContainsFunc([]string{"SKIP LOCKED", "try_lock", "nextval", "error 40", "error 55P03"},
 		func(part string) bool { return strings.Contains(s.sql+s.result, part) })
-}
-
-// isUndoneInsert reports whether the statement has inserted a row that is then rolled back. That its key was free
-// counts as a read on neither server.
-func (s sentStatement) isUndoneInsert() bool {
-	return strings.Contains(s.sql, "SAVEPOINT s; INSERT") && s.result == "INSERT 0 1"
 }
