@@ -37,7 +37,7 @@ func (c *comparison) allowance(session int, waiters []int) string {
 		resumed && len(waiters) > 1 && isViolation(got) && want == stillWaits:
 		return "several waiters resume in another order"
 	case resumed && !isRefusal(got) && (lostItsRow || strings.Contains(sql, "(SELECT")),
-		resumed && want == "DELETE 0" && got == "error 23503" && c.deletesCartInUse(sql):
+		resumed && want == "DELETE 0" && got == "error 23503" && c.deletesCartInUse(session):
 		return "a statement starts again after a wait"
 	case (want == stillWaits || got == stillWaits && !strings.Contains(sql, plainRead)) && c.timesSent(plainRead) > 0 && c.timesSent("ALTER") > 0:
 		return "plain readers take no lock"
@@ -86,27 +86,48 @@ func (c *comparison) tookPlaceBefore(first, second int) bool {
 	})
 }
 
-// hasDuplicateAnyway reports whether a session has taken a place that is a duplicate whatever its later writers do:
-// it has taken it twice, or a committed row has it that nobody is changing.
+// hasDuplicateAnyway reports whether a session has a place that another has written later, and that is a duplicate
+// whatever that one does: two of its own rows have it, or a committed row that nobody is changing.
 func (c *comparison) hasDuplicateAnyway(session int) bool {
 	return slices.ContainsFunc(places, func(place int) bool {
 		takers := c.takersOf(place)
-		at := slices.Index(takers, session)
-		later := takers[at+1:]
-		if at < 0 || len(later) == 0 {
+		later := takers[slices.Index(takers, session)+1:]
+		own := c.seatsAt(session, place)
+		if own == 0 || !slices.ContainsFunc(later, func(other int) bool { return other != session }) {
 			return false
 		}
 
 		settled := fmt.Sprintf("SELECT id FROM seat WHERE place = %d FOR SHARE SKIP LOCKED", place)
-		return slices.Contains(later, session) || c.theirs.must(settled) != "SELECT 0"
+		return own > 1 || c.theirs.must(settled) != "SELECT 0"
 	})
+}
+
+// seatsAt counts the rows that a session has written and left at a place.
+func (c *comparison) seatsAt(session, place int) (count int) {
+	seen := map[string]bool{} // by id; inserted rows are never changed
+	for _, s := range slices.Backward(c.sent[session]) {
+		_, id, changes := strings.Cut(s.sql, "WHERE id = ")
+		if strings.Contains(s.sql, "SAVEPOINT s;") || seen[id] {
+			continue
+		}
+
+		seen[id] = changes
+		if writeOfPlace(place).MatchString(s.sql + " -> " + s.result) {
+			count++
+		}
+	}
+	return count
+}
+
+// writeOfPlace matches the lines of the history that give a seat a place.
+func writeOfPlace(place int) *regexp.Regexp {
+	const write = `INTO seat .*, %d \+ 1\) -> INSERT|seat SET place = %d .* -> UPDATE 1`
+	return regexp.MustCompile(fmt.Sprintf(write, place-1, place))
 }
 
 // takersOf returns the session of each write of a seat's place, in their order.
 func (c *comparison) takersOf(place int) (sessions []int) {
-	const write = `INTO seat .*, %d \+ 1\) -> INSERT|seat SET place = %d .* -> UPDATE 1`
-	pattern := regexp.MustCompile(fmt.Sprintf(write, place-1, place))
-
+	pattern := writeOfPlace(place)
 	for _, line := range c.history {
 		undone := strings.Contains(line, "SAVEPOINT s;")
 		if !undone && pattern.MatchString(line) {
@@ -123,10 +144,18 @@ var (
 
 // deletesCartInUse reports whether the cart of a DELETE exists in PostgreSQL and is referred to. PostgreSQL overlooks
 // one that was deleted and inserted again during the wait.
-func (c *comparison) deletesCartInUse(sql string) bool {
-	const users = "SELECT cart FROM line WHERE cart = %[1]s UNION SELECT cart FROM late WHERE cart = %[1]s"
-	cart := lockOfCart.FindStringSubmatch(sql)
-	return cart != nil && c.theirs.must(fmt.Sprintf(users, cart[1])) != "SELECT 0"
+func (c *comparison) deletesCartInUse(session int) bool {
+	users := "SELECT cart FROM line WHERE cart = #"
+	if !c.hasBegun(session) { // deferred keys are checked at once
+		users += " UNION SELECT cart FROM late WHERE cart = #"
+	}
+
+	cart := lockOfCart.FindStringSubmatch(c.last(session).sql)
+	return cart != nil && c.theirs.must(strings.ReplaceAll(users, "#", cart[1])) != "SELECT 0"
+}
+
+func (c *comparison) hasBegun(session int) bool {
+	return len(c.sent[session]) > 0 && strings.HasPrefix(c.sent[session][0].sql, "BEGIN")
 }
 
 // meetsEarlyLock reports whether a session has met the lock of a COMMIT that waits for a higher cart, to which it
@@ -160,17 +189,19 @@ func (c *comparison) holdsCart(session int, cart string) bool {
 	})
 }
 
-// inEffect returns the statements of a session's open transaction that it has not rolled back.
+// inEffect returns the statements of a session's open transaction that it has not rolled back. It disregards a
+// deadlock, because that is what the caller judges.
 func (c *comparison) inEffect(session int) (kept []sentStatement) {
-	if len(c.sent[session]) == 0 || !strings.HasPrefix(c.sent[session][0].sql, "BEGIN") {
+	if !c.hasBegun(session) {
 		return nil
 	}
 
 	for _, s := range c.sent[session] {
+		aborts := isError(s.result) && s.result != "error 40P01" && !strings.Contains(s.sql, "SAVEPOINT s;")
 		switch {
 		case s.sql == "ROLLBACK TO s": // a savepoint covers one statement
 			kept = kept[:len(kept)-1]
-		case s.sql == "ROLLBACK", s.sql == "COMMIT" && s.result != stillWaits:
+		case aborts, s.sql == "ROLLBACK", s.sql == "COMMIT" && s.result != stillWaits:
 			return nil
 		default:
 			kept = append(kept, s)
