@@ -12,6 +12,7 @@ import (
 
 type (
 	ChangeDatabase = changeDatabase
+	ForwardedJobs  = forwardedJobs
 )
 
 var (

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -256,8 +257,11 @@ func (s *Store) ServeSQL(ctx context.Context, path string, body []byte) ([]byte,
 	return nil, nil
 }
 
-// serveJobs runs the jobs that another node has forwarded, and returns their encoded answers. Once the
-// rows exceed maxSQLRows, the remaining answers become errors, although their jobs have run.
+var errRowsTooLarge = &SQLError{State: database.StateUnknown, Hint: "do not repeat it; next time, return less of each row",
+	Message: "it was done, but the rows that it returned are too large together with those of others"}
+
+// serveJobs runs the jobs that another node has forwarded, and returns their encoded answers. An answer whose
+// rows do not fit into maxSQLRows loses them, although its job has run.
 func (s *Store) serveJobs(ctx context.Context, body []byte) ([]byte, error) {
 	var in forwardedJobs
 	if err := forwardDecoding.Unmarshal(body, &in); err != nil {
@@ -271,17 +275,17 @@ func (s *Store) serveJobs(ctx context.Context, body []byte) ([]byte, error) {
 	}
 
 	answers := s.host(in.Database).Here(ctx, in.Jobs)
-	rows := int64(0)
+	room := int64(maxSQLRows)
 	for i, a := range answers {
+		size := int64(0)
 		for _, r := range a.Result.Rows {
-			rows += r.Size()
+			size += r.Size()
 		}
 
-		if rows > maxSQLRows {
-			answers[i] = database.Answer{Err: &SQLError{State: database.StateUnknown,
-				Message: "it was done, but the rows that it returned are too large together with " +
-					"those of others",
-				Hint: "do not repeat it; next time, return less of each row"}}
+		if size > room {
+			answers[i] = database.Answer{Err: cmp.Or(a.Err, errRowsTooLarge)}
+		} else {
+			room -= size
 		}
 	}
 	return forwardEncoding.Marshal(answers)
