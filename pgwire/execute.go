@@ -262,6 +262,7 @@ func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQ
 
 	if e.procedure != nil && !done.Kind.ReadOnly {
 		e.procedure.extend()
+		e.procedure.wrote = e.procedure.wrote || done.Kind.Transaction+done.Kind.Savepoint == ""
 	}
 	if done.Warning != "" {
 		e.session.notice("01000", done.Warning)

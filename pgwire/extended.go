@@ -12,6 +12,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // portal is a statement with bound parameters (Bind), and its remaining rows.
@@ -23,6 +24,7 @@ type portal struct {
 	rows    *heldRows // rows beyond Execute's limit
 	tag     string
 	started bool
+	stored  bool // it is a write, and was committed when it started
 }
 
 func tooMany(what string) error {
@@ -217,6 +219,8 @@ func (s *session) execute(ctx context.Context, m *pgproto3.Execute, next pgproto
 	case p.stmt.Verb == "":
 		s.send(&pgproto3.EmptyQueryResponse{})
 		return nil
+	case p.stored:
+		err = database.RowsLost(p.resume(out, int64(m.MaxRows)))
 	case p.started:
 		err = p.resume(out, int64(m.MaxRows))
 	default:
@@ -233,6 +237,9 @@ func (s *session) execute(ctx context.Context, m *pgproto3.Execute, next pgproto
 		s.executorFor(ctx).lookAtPipeline(p.stmt, next)
 		p.tag, err = s.run(ctx, p.stmt, p.args, out)
 		p.columns = out.columns
+
+		verb, _, _ := strings.Cut(p.tag, " ")
+		p.stored = p.suspended() && writeVerbs.Has(verb) && s.sql.Status() == database.TxIdle
 	}
 
 	if err != nil {

@@ -27,6 +27,7 @@ type procedure struct {
 	e               *executor
 	interpreter     *plpgsql.Interpreter
 	ownsTransaction bool // the statement began the transaction itself
+	wrote           bool
 	until           time.Time
 	memory          database.Reservation
 }
@@ -90,8 +91,10 @@ func (e *executor) callRoutine(stmt *statement, args []storage.SQLValue, out *re
 	}
 
 	var rows [][]any
+	wrote := false
 	err = e.interpret(func(in *plpgsql.Interpreter) (err error) {
 		rows, err = in.Call(stmt.Call, args, stmt.Params)
+		wrote = e.procedure.wrote
 		return err
 	})
 	if err != nil || stmt.Columns == nil {
@@ -100,7 +103,10 @@ func (e *executor) callRoutine(stmt *statement, args []storage.SQLValue, out *re
 
 	out.names = stmt.callColumns()
 	for _, row := range rows {
-		if err := out.Row(row); err != nil {
+		switch err := out.Row(row); {
+		case err != nil && wrote && e.session.sql.Status() == database.TxIdle:
+			return "", database.RowsLost(err)
+		case err != nil:
 			return "", err
 		}
 	}

@@ -238,7 +238,9 @@ func (s *session) answer(ctx context.Context, message pgproto3.FrontendMessage) 
 // reportExtendedError reports an error in an extended query, and ignores further messages until Sync.
 func (s *session) reportExtendedError(err error) error {
 	if err != nil {
-		s.owesBindComplete = s.owesBindComplete && !errors.Is(err, errResultTypeChanged)
+		// A driver repeats the statement then, which is wrong after its commit.
+		mustPrepare := errors.Is(err, errResultTypeChanged) && database.StateOf(err) != database.StateUnknown
+		s.owesBindComplete = s.owesBindComplete && !mustPrepare
 		s.fail(err)
 		s.skipping = true
 		return s.flush()

@@ -96,6 +96,21 @@ func fail(state State, hint, format string, args ...any) *Error {
 	return &Error{State: state, Message: fmt.Sprintf(format, args...), Hint: hint}
 }
 
+// RowsLost returns the error of a committed write whose rows cannot be returned, or nil without a cause. It drops the
+// cause's state and hint, which would make a client repeat the write.
+func RowsLost(cause error) error {
+	if cause == nil {
+		return nil
+	}
+
+	message := cause.Error()
+	if e, ok := errors.AsType[*Error](Translated(cause)); ok {
+		message = e.Message
+	}
+	return &Error{State: StateUnknown, Message: "it was done, but its rows are lost: " + message,
+		Hint: "do not repeat it; next time, return less of each row", Err: cause}
+}
+
 // statesOfSQLite maps SQLite's extended and primary result codes to states.
 var statesOfSQLite = map[int32]State{
 	lib.SQLITE_CONSTRAINT_UNIQUE:     StateUnique,

@@ -137,12 +137,7 @@ func (d *Database) forward(batch []*job) (here []*job) {
 				j.result.Outcomes[k].Text = j.Statements[k].SQL
 			}
 
-			if err := j.reserveRows(); err != nil {
-				j.finish(fail(StateUnknown, "do not repeat it; next time, return less of each row",
-					"the statement was committed, but its rows could not be returned: %v", err))
-				continue
-			}
-			j.finish(nil)
+			j.finish(RowsLost(j.reserveRows()))
 		}
 	}
 

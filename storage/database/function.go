@@ -125,9 +125,9 @@ func (c *conn) call(f *function, result uintptr, argc int, argv uintptr) error {
 	return nil
 }
 
-// Translated converts a pgsql.Error to an [Error]. It returns other errors unchanged.
+// Translated converts a pgsql.Error to an [Error]. It returns other errors unchanged, also that of [RowsLost].
 func Translated(err error) error {
-	if e, ok := errors.AsType[*pgsql.Error](err); ok {
+	if e, ok := errors.AsType[*pgsql.Error](err); ok && StateOf(err) != StateUnknown {
 		return &Error{State: State(e.State), Message: e.Message, Hint: e.Hint, Offset: e.Offset,
 			Detail: e.Detail, Table: e.Table, Column: e.Column, Constraint: e.Constraint}
 	}

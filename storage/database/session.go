@@ -201,7 +201,12 @@ func (s *Session) autocommit(ctx context.Context, in Statement, privilege Privil
 
 	out := result.Outcomes[0]
 	s.lastID = out.LastInsertID
-	return out, result.Rows[0].send(sink)
+
+	err = result.Rows[0].send(sink)
+	if out.Kind.ReadOnly {
+		return out, err
+	}
+	return out, RowsLost(err)
 }
 
 // Transaction executes statements as one transaction, with a limited number of retries on

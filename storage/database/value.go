@@ -20,7 +20,7 @@ type Column struct {
 // IsJSON reports whether the column's values are certain to be JSON texts.
 func (c Column) IsJSON() bool { return c.PostgreSQL && (c.Declared == "json" || c.Declared == "jsonb") }
 
-// Sink receives the rows of a result. An error from it aborts the statement.
+// Sink receives the rows of a result. An error from it aborts the statement, unless that is committed: see [RowsLost].
 type Sink interface {
 	// Columns is called once before any row.
 	Columns([]Column) error

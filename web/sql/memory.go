@@ -71,8 +71,7 @@ func (m *answerMemory) keepCommitted(results []storage.SQLRows) error {
 	for _, rows := range results {
 		for _, row := range rows.Data {
 			if err := m.keep(rows.Names, row); err != nil {
-				return &storage.SQLError{State: database.StateUnknown, Hint: "do not repeat it; next time, return less of each row",
-					Message: "it was done, but its rows are lost: " + err.Error()}
+				return database.RowsLost(err)
 			}
 		}
 	}
