@@ -131,6 +131,7 @@ func FuzzParseEnvelope(f *testing.F) {
 		m, _ := Scan(bytes.NewReader(raw))
 		f.Add(m.Envelope.AppendIMAP(nil))
 	})
+	f.Add([]byte("(NIL NIL (({1}\r\n\x00 NIL \"\" \"\")) NIL NIL NIL NIL NIL NIL NIL)"))
 	f.Add([]byte("(NIL {3}\r\na\x00b NIL NIL NIL NIL NIL NIL NIL \"\\\\\")"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		e, err := ParseEnvelope(b)
@@ -142,7 +143,12 @@ func FuzzParseEnvelope(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if second := again.AppendIMAP(nil); !bytes.Equal(second, stored) {
+		if bytes.IndexByte(stored, 0) >= 0 {
+			t.Fatalf("%q has a NUL", stored)
+		}
+
+		// No stored envelope has a NUL. A name of nothing else is written as "", and then as NIL.
+		if second := again.AppendIMAP(nil); !bytes.Equal(second, stored) && bytes.IndexByte(b, 0) < 0 {
 			t.Fatalf("%q, then %q", stored, second)
 		}
 	})
