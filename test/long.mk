@@ -55,10 +55,11 @@ fuzz-internal: FUZZED := internal
 fuzz-mail: FUZZED := imap smtp spam spf
 fuzz-storage: FUZZED := backup format raft storage
 fuzz-others: FUZZED := $(addprefix :!,internal imap smtp spam spf backup format raft storage)
+# By default Go minimizes each new input for up to a minute, which would leave no time for fuzzing.
 fuzz-internal fuzz-mail fuzz-storage fuzz-others:
 	@found=$$(git grep -Eo '^func Fuzz\w*' -- $(FUZZED)) || exit 1; \
 	fuzz() { \
-	  out=$$($(GO) test -vet=off -run '^$$' -fuzz "^$${1#*:}\$$" -fuzztime $(or $(FUZZTIME),20s) ./$${1%:*} 2>&1); \
+	  out=$$($(GO) test -vet=off -run '^$$' -fuzz "^$${1#*:}\$$" -fuzztime $(or $(FUZZTIME),20s) -fuzzminimizetime 20x ./$${1%:*} 2>&1); \
 	  result=$$?; printf '%s\n' "$$out"; return $$result; \
 	}; \
 	only_time_ended() { printf '%s\n' "$$out" | grep -qx '    context deadline exceeded'; }; \
