@@ -63,7 +63,7 @@ type observer struct {
 	trial   bool
 	random  *mathrand.ChaCha8
 	roots   map[int64]bool // of the B-trees that were read
-	locked  map[int64]bool // those that count as read after an undo; nil if none is possible
+	locked  map[int64]bool // those that count as read after an undo; nil if no undo is possible
 	changes uint64         // the sum of the digests of the changed rows
 	queries int            // the statement itself, and those of its functions
 }
@@ -174,7 +174,7 @@ func (v *observer) records() bool {
 }
 
 // noteReads notes what a statement may have read before it ended with err. A plain INSERT that succeeds
-// depends on its table only through the keys that it locks.
+// depends on its table only through the keys that it locks, until it is undone.
 func (v *observer) noteReads(s *stmt, err error) {
 	if v == nil || v.trial {
 		return

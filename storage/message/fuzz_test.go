@@ -125,7 +125,7 @@ func normalized(p *Part) *Part {
 	return p
 }
 
-// FuzzParseEnvelope checks that hostile bytes give an error or an envelope that is IMAP and comes back the same.
+// FuzzParseEnvelope checks that hostile bytes give an error or an envelope that is IMAP and comes back the same, unless it has a NUL.
 func FuzzParseEnvelope(f *testing.F) {
 	addTestdata(f, func(raw []byte) {
 		m, _ := Scan(bytes.NewReader(raw))
@@ -147,7 +147,7 @@ func FuzzParseEnvelope(f *testing.F) {
 			t.Fatalf("%q has a NUL", stored)
 		}
 
-		// No stored envelope has a NUL. A name of nothing else is written as "", and then as NIL.
+		// No stored envelope has a NUL. A name that consists only of NULs is written as "", and then as NIL.
 		if second := again.AppendIMAP(nil); !bytes.Equal(second, stored) && bytes.IndexByte(b, 0) < 0 {
 			t.Fatalf("%q, then %q", stored, second)
 		}

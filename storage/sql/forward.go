@@ -275,17 +275,17 @@ func (s *Store) serveJobs(ctx context.Context, body []byte) ([]byte, error) {
 	}
 
 	answers := s.host(in.Database).Here(ctx, in.Jobs)
-	room := int64(maxSQLRows)
+	remaining := int64(maxSQLRows)
 	for i, a := range answers {
 		size := int64(0)
 		for _, r := range a.Result.Rows {
 			size += r.Size()
 		}
 
-		if size > room {
+		if size > remaining {
 			answers[i] = database.Answer{Err: cmp.Or(a.Err, errRowsTooLarge)}
 		} else {
-			room -= size
+			remaining -= size
 		}
 	}
 	return forwardEncoding.Marshal(answers)
