@@ -9,15 +9,15 @@ import (
 // A successful INSERT shows that its keys were free. Their locks keep that true, so a serializable transaction
 // does not validate it. Undoing the INSERT releases those locks, and its table then counts as read.
 
-// undoLog tells which statements of a [readLog] ROLLBACK TO undoes. They are numbered from 1.
-type undoLog struct {
+// savepointStack tells which statements of a [readLog] ROLLBACK TO undoes. They are numbered from 1.
+type savepointStack struct {
 	count      int
-	savepoints []undoMark
+	savepoints []savepointMark
 	lastLocked map[string]int // for each table, the last statement that relies on locks there and is not kept
 }
 
-// undoMark is a savepoint, with the number of statements before it.
-type undoMark struct {
+// savepointMark is a savepoint, with the number of statements before it.
+type savepointMark struct {
 	name  string
 	count int
 }
@@ -35,11 +35,11 @@ func (l *readLog) followSavepoint(kind StatementKind) {
 		}
 		l.undoAfter(mark.count)
 	}
-	l.savepoints = append(l.savepoints, undoMark{kind.savepointName, l.count})
+	l.savepoints = append(l.savepoints, savepointMark{kind.savepointName, l.count})
 }
 
 // popSavepoint removes a savepoint and all later ones. An unknown one is older than the log.
-func (l *undoLog) popSavepoint(name string) undoMark {
+func (l *savepointStack) popSavepoint(name string) savepointMark {
 	for i, mark := range slices.Backward(l.savepoints) {
 		if strings.EqualFold(mark.name, name) {
 			l.savepoints = l.savepoints[:i]
@@ -48,7 +48,7 @@ func (l *undoLog) popSavepoint(name string) undoMark {
 	}
 
 	l.savepoints = nil
-	return undoMark{}
+	return savepointMark{}
 }
 
 // undoAfter counts as read what the statements after the first count have locked.

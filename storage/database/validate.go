@@ -34,11 +34,11 @@ type readLog struct {
 	locked  bool            // a statement has taken an explicit lock
 	byTable map[string]bool // the tables that were read by statements that are not kept
 	last    *observation    // of the current attempt, or nil
-	undoLog
+	savepointStack
 }
 
 func newReadLog() *readLog {
-	return &readLog{byTable: map[string]bool{}, undoLog: undoLog{lastLocked: map[string]int{}}}
+	return &readLog{byTable: map[string]bool{}, savepointStack: savepointStack{lastLocked: map[string]int{}}}
 }
 
 // statement executes the statement of a step, and observes it if the transaction is serializable.
