@@ -34,7 +34,7 @@ const (
 	StateDatatype      State = "42804"
 	StateConflict      State = "40001" // another transaction changed the database first
 	StateStale         State = "40T01" // Trivet's own: the schema version is not [Statement.Schema]
-	StateUnknown       State = "40003" // the outcome is unknown
+	StateUnknown       State = "40003" // the outcome is unknown, or see [RowsLost]
 	StateAborted       State = "25P02" // an earlier statement of the transaction failed
 	StateNoTransaction State = "25P01"
 	StateInTransaction State = "25001"

@@ -23,7 +23,7 @@ type observation struct {
 	lastID    int64
 	savepoint bool // it is SAVEPOINT, RELEASE or ROLLBACK TO
 	undoable  bool // it follows a savepoint
-	number    int  // in its [savepointStack]
+	number    int  // among the statements of its [readLog], from 1
 	inputs
 
 	tables    map[string]bool // that it may have read, by their folded names

@@ -38,16 +38,16 @@ func (l *readLog) followSavepoint(kind StatementKind) {
 	l.savepoints = append(l.savepoints, savepointMark{kind.savepointName, l.count})
 }
 
-// popSavepoint removes a savepoint and all later ones. An unknown one is older than the log.
-func (l *savepointStack) popSavepoint(name string) savepointMark {
-	for i, mark := range slices.Backward(l.savepoints) {
+// popSavepoint removes a savepoint and all later ones. An unknown one is older than the [readLog].
+func (s *savepointStack) popSavepoint(name string) savepointMark {
+	for i, mark := range slices.Backward(s.savepoints) {
 		if strings.EqualFold(mark.name, name) {
-			l.savepoints = l.savepoints[:i]
+			s.savepoints = s.savepoints[:i]
 			return mark
 		}
 	}
 
-	l.savepoints = nil
+	s.savepoints = nil
 	return savepointMark{}
 }
 

@@ -125,7 +125,8 @@ func normalized(p *Part) *Part {
 	return p
 }
 
-// FuzzParseEnvelope checks that hostile bytes give an error or an envelope that is IMAP and comes back the same, unless it has a NUL.
+// FuzzParseEnvelope checks that hostile bytes give an error or an envelope that is IMAP.
+// If the input has no NUL, the envelope comes back the same.
 func FuzzParseEnvelope(f *testing.F) {
 	addTestdata(f, func(raw []byte) {
 		m, _ := Scan(bytes.NewReader(raw))
