@@ -22,10 +22,12 @@ type scaleSize struct{ accounts, domains, databases, messages int }
 // TRIVET_SCALE names a directory for the full size, which is built once and kept.
 func TestScale(t *testing.T) {
 	t.Parallel()
-	size, data := scaleSize{10_000, 1000, 2000, 500_000}, os.Getenv("TRIVET_SCALE")
-	if data == "" {
-		size, data = scaleSize{250, 120, 120, 1000}, t.TempDir()
+	size, dir := scaleSize{10_000, 1000, 2000, 500_000}, os.Getenv("TRIVET_SCALE")
+	if dir == "" {
+		size, dir = scaleSize{250, 120, 120, 1000}, t.TempDir()
 	}
+
+	data := filepath.Join(dir, "lists") // TestGrowth keeps its states in dir too
 	if _, err := os.Stat(filepath.Join(data, "node.toml")); err != nil {
 		size.build(t, harness.SetUp(t, data))
 	}
