@@ -46,9 +46,8 @@ var pollers = map[string]func(c harness.Client, n *harness.Node, trust string, k
 	"getmail": func(c harness.Client, n *harness.Node, _ string, keep bool) {
 		c.Write("getmailrc", fmt.Sprintf("[retriever]\ntype = SimplePOP3SSLRetriever\n"+
 			"server = 127.0.0.1\nport = %s\nusername = ann@%s\npassword = %s\n"+
-			"[destination]\ntype = MDA_external\npath = /bin/sh\narguments = ('-c', 'cat >>mail')\n"+
-			"allow_root_commands = true\n[options]\nread_all = false\ndelete = %t\n",
-			harness.Port(n.At("pop3s")), domain, password, !keep))
+			"%s\n[options]\nread_all = false\ndelete = %t\n",
+			harness.Port(n.At("pop3s")), domain, password, getmailDestination("mail"), !keep))
 		c.Run("getmail", "--getmaildir", c.Home)
 	},
 }

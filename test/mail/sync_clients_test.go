@@ -119,6 +119,17 @@ func moveOffline(t *testing.T, far *harness.RawIMAP, files []string, to string, 
 	far.Want("STATUS Offline/Moved (MESSAGES UNSEEN)", "(MESSAGES 1 UNSEEN 0)")
 }
 
+// getmailDestination returns the section of a getmailrc that appends each message to a file.
+// getmail 6.18 misses the exit of a child that ends too early. The shell therefore stays while
+// getmail is running (R) or waiting for the disk (D).
+func getmailDestination(file string) string {
+	return `[destination]
+type = MDA_external
+path = /bin/sh
+arguments = ("-c", "cat >>` + file + ` && while grep -q '^State:.[RD]' /proc/$PPID/status; do :; done")
+allow_root_commands = true`
+}
+
 // testGetmail takes mail away.
 func testGetmail(t *testing.T, d *demo) {
 	c := harness.NewClient(t, "getmail")
@@ -139,15 +150,11 @@ port = %s
 username = %s
 password = %s
 mailboxes = ("Getmail",)
-[destination]
-type = MDA_external
-path = /bin/sh
-arguments = ("-c", "cat > %s/$$")
-allow_root_commands = true
+%s
 [options]
 delete = true
 verbose = 0
-`, harness.Port(d.Listen["imap"]), bob.Address, bob.Password, dir))
+`, harness.Port(d.Listen["imap"]), bob.Address, bob.Password, getmailDestination(dir+"/$$")))
 	c.Run("getmail", "--getmaildir", c.Home, "--rcfile", rc)
 	got, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil || len(got) != 3 {
