@@ -25,7 +25,7 @@ func openSite(b *browser.Browser, path string) {
 var starters = map[string]func(b *browser.Browser, i int){
 	"hono": func(b *browser.Browser, _ int) { b.Text("Hello Hono!") },
 	"vite-react-template": func(b *browser.Browser, _ int) {
-		b.Do("ask Hono", chromedp.Click(`[aria-label="get name"]`))
+		b.Do("ask Hono", browser.Click(`[aria-label="get name"]`))
 		b.Text("Name from API is: Cloudflare")
 	},
 	"react-router-starter-template": func(b *browser.Browser, _ int) {
@@ -38,24 +38,24 @@ var starters = map[string]func(b *browser.Browser, i int){
 		openSite(b, "/sverdle")
 		b.Until(`!!document.querySelector("#svelte-announcer")`) // it has hydrated
 		for _, key := range []string{"a", "b", "o", "u", "t", "enter"} {
-			b.Do("guess", chromedp.Click("[data-key="+key+"]:enabled"))
+			b.Do("guess", browser.Click("[data-key="+key+"]:enabled"))
 		}
 		b.Until(fmt.Sprintf(`document.querySelectorAll(".letter:is(.exact, .close, .missing)").length == %d`,
 			5*(i+1)))
 	},
 	"astro-blog-starter-template": func(b *browser.Browser, _ int) {
-		b.Do("open the blog", chromedp.Click(`a[href="/blog"]`))
+		b.Do("open the blog", browser.Click(`a[href="/blog"]`))
 		b.Text("First post")
 		openSite(b, "/nothing")
 		b.Text("404")
 	},
 	"astro-server": func(b *browser.Browser, _ int) {
-		b.Do("post", chromedp.SetValue("form > input", "Ann"), chromedp.Click("form > button"))
+		b.Do("post", chromedp.SetValue("form > input", "Ann"), browser.Click("form > button"))
 		b.Text("Hello, Ann")
 	},
 	"login": func(b *browser.Browser, i int) {
 		submit := func(button, password, want string) {
-			b.Do(button, chromedp.SetValue("[name=password]", password), chromedp.Click("#"+button))
+			b.Do(button, chromedp.SetValue("[name=password]", password), browser.Click("#"+button))
 			b.Text(button + " " + want)
 		}
 		if i == 0 {

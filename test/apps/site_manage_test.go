@@ -92,20 +92,20 @@ func TestSiteInBrowser(t *testing.T) {
 	b.Open("/")
 	b.LogIn("admin@"+domain, password)
 	b.Text("will see your name")
-	b.Do("consent", chromedp.Click("main button.primary"))
+	b.Do("consent", browser.Click("main button.primary"))
 	b.Text("A draft")
 
 	b.URL = "http://" + webmail
 	b.Open("/sites/club")
 	file := harness.SiteFiles{"site.zip": zipped(siteWithForm)}.Folder(t) + "/site.zip"
 	b.Do("deploy", chromedp.SetUploadFiles("[name=zip]", []string{file}),
-		chromedp.Click("main button.primary"))
+		browser.Click("main button.primary"))
 	b.Text("Deployment 2 since")
 	harness.NewSiteVisitor(n).Get("https://club.localhost/").Is(200, "<form")
 
 	b.Open("/sites/_server")
 	b.Do("save two cards at once", chromedp.SetValue("[name=proxies]", "192.0.2.7"),
-		chromedp.SetValue("[name=days]", "3"), chromedp.Click(".savebar .primary"))
+		chromedp.SetValue("[name=days]", "3"), browser.Click(".savebar .primary"))
 	b.Until(`document.querySelector("[name=proxies]").defaultValue.includes("192.0.2.7") &&
 		document.querySelector("[name=days]").defaultValue === "3"`)
 }

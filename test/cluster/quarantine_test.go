@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp"
-
 	"trivet/test/internal/browser"
 	"trivet/test/internal/harness"
 )
@@ -96,7 +94,7 @@ func TestBrowserQuarantine(t *testing.T) {
 	b.Open("/admin/databases/shop")
 	b.Text("input/output error")
 	b.Shots("admin-database-quarantine")
-	b.Do("restore", chromedp.Click("main button.primary[value=shop]"))
+	b.Do("restore", browser.Click("main button.primary[value=shop]"))
 	b.Gone("input/output error")
 	n.Command("", "sql", "-d", "shop", "-c", "INSERT INTO t VALUES (1)")
 }

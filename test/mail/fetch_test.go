@@ -210,7 +210,7 @@ func TestBrowserFetchWithPinnedCertificate(t *testing.T) {
 		b.Follow(button)
 		b.Text(p.pin)
 		b.Accessible(script, name)
-		b.Do("trust it", chromedp.Click("[name=pin]"), chromedp.SetValue("[name=password]", "bench"))
+		b.Do("trust it", browser.Click("[name=pin]"), chromedp.SetValue("[name=password]", "bench"))
 		b.Follow(button)
 	}
 	b.Open(harness.MovingPage)
@@ -222,7 +222,7 @@ func TestBrowserFetchWithPinnedCertificate(t *testing.T) {
 	b.Text("Messages fetched: 1.")
 	b.Follow("Pause")
 	b.Text("Paused")
-	b.Do("open the options", chromedp.Click(".more summary"), chromedp.Click(".more [required]"))
+	b.Do("open the options", browser.Click(".more summary"), browser.Click(".more [required]"))
 	b.Accessible(script, "fetching-source")
 	b.Follow("Remove")
 	n.Wait("rid of the source", func() bool { return strings.HasPrefix(n.Outcome("fetch", "list"), "[]") })

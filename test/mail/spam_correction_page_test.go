@@ -3,8 +3,6 @@ package mail
 import (
 	"testing"
 
-	"github.com/chromedp/chromedp"
-
 	"trivet/test/internal/browser"
 	"trivet/test/internal/harness"
 )
@@ -19,7 +17,7 @@ func TestCorrectionsPage(t *testing.T) {
 	b.LogIn("ann@"+domain, harness.Password)
 	b.Text("from the network 127.0.8.0/24")
 	b.Shots("corrections")
-	b.Do("undo", chromedp.Click(`button[value="offers@app.example"]`))
+	b.Do("undo", browser.Click(`button[value="offers@app.example"]`))
 	b.Gone("offers@app.example")
 	b.Text("reports@app.example")
 }

@@ -17,7 +17,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/chromedp/chromedp"
 	"github.com/emersion/go-imap/v2"
 
 	"trivet/internal/testkit/await"
@@ -239,7 +238,7 @@ func challenge(t *testing.T, size int) {
 		b := browser.New(t, at(0)) // which does the work by itself
 		b.Open(path)
 		b.Shots("challenge")
-		b.Do("press the button", chromedp.Click("main button.primary"))
+		b.Do("press the button", browser.Click("main button.primary"))
 		b.Text("has been delivered")
 	} else if status, body := pages(at(2), "POST", path, url.Values{"proof": {proofOf(strings.TrimPrefix(path, "/challenge/"))}}); status != http.StatusOK || !strings.Contains(body, "has been delivered") {
 		t.Fatalf("with the work: %d\n%s", status, body)

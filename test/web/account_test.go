@@ -33,7 +33,7 @@ func TestBrowserAccount(t *testing.T) {
 	b.Open("/account")
 	const next = "another horse battery staple"
 	b.Do("change the password", chromedp.SetValue("[name=current]", password), chromedp.SetValue("[name=new]", next),
-		chromedp.SetValue("[name=again]", next), chromedp.Click("form[action='/account/password'] button"))
+		chromedp.SetValue("[name=again]", next), browser.Click("form[action='/account/password'] button"))
 	b.Text("The password is changed.")
 	b.LogOut()
 	b.Text("Password")

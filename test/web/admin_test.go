@@ -39,7 +39,7 @@ func TestBrowserAdministration(t *testing.T) {
 	b.Send("alias-add", "Added: info@second.example", "address", "info@second.example", "targets", "dora@second.example")
 	b.Send("group-add", "Added: team@second.example", "address", "team@second.example", "members", "dora@second.example")
 	b.Send("alias-remove", "Remove abuse@second.example?")
-	b.Do("be sure", chromedp.Click("main button.danger"))
+	b.Do("be sure", browser.Click("main button.danger"))
 	b.Text("Removed: abuse@second.example")
 	b.Open("/admin/domains/second.example")
 	b.Text("v=DKIM1")
@@ -81,9 +81,9 @@ func TestBrowserQueue(t *testing.T) {
 	b.Open("/admin/queue")
 	b.LogIn("admin@"+domain, password)
 	b.Text("three@example.net")
-	b.Do("only one domain", chromedp.SetValue(".filter [name=domain]", "example.com"), chromedp.Click(".filter button"))
+	b.Do("only one domain", chromedp.SetValue(".filter [name=domain]", "example.com"), browser.Click(".filter button"))
 	b.Gone("three@example.net")
-	b.Do("hold all that match", chromedp.Click("tv-pick input"), chromedp.Click(`[value="queue-hold"]`))
+	b.Do("hold all that match", browser.Click("tv-pick input"), browser.Click(`[value="queue-hold"]`))
 	b.Text("They are held.")
 	b.Shots("admin-queue")
 	b.Open("/admin/queue?state=held")
@@ -92,9 +92,9 @@ func TestBrowserQueue(t *testing.T) {
 
 	b.WithoutScript()
 	b.Open("/admin/queue?domain=example.com")
-	b.Do("drop all that match", chromedp.Click("form [name=all]"), chromedp.Click(`[value="queue-drop"]`))
+	b.Do("drop all that match", browser.Click("form [name=all]"), browser.Click(`[value="queue-drop"]`))
 	b.Text("Their senders get a bounce.")
-	b.Do("be sure", chromedp.Click("main button.danger"))
+	b.Do("be sure", browser.Click("main button.danger"))
 	b.Text("They are dropped.")
 	n.Wait("rid of what was dropped", func() bool { return !strings.Contains(string(n.Command("", "queue", "list")), "two@example.com") }) // once its sender has the report
 	b.Open("/admin/queue")
@@ -136,13 +136,13 @@ func TestBrowserCluster(t *testing.T) {
 	second, name := join()
 	b.Open("/admin/cluster")
 	b.Shots("admin-cluster")
-	b.Do("make it lead", chromedp.Click(`button[name=node][value="`+name+`"]:not(.danger)`))
+	b.Do("make it lead", browser.Click(`button[name=node][value="`+name+`"]:not(.danger)`))
 	b.Text("New leader: " + name)
 	if s, err := first.Status(); err != nil || s.Leader != name {
 		t.Errorf("%s leads, %v", s.Leader, err)
 	}
 	b.Open("/admin/cluster")
-	b.Do("nobody asks in a test", chromedp.Evaluate[chromedp.Void]("window.confirm = () => true"), chromedp.Click(`button.danger[value="`+name+`"]`))
+	b.Do("nobody asks in a test", chromedp.Evaluate[chromedp.Void]("window.confirm = () => true"), browser.Click(`button.danger[value="`+name+`"]`))
 	b.Text("Removed: " + name)
 	b.Open("/admin/cluster")
 	b.Gone(name)
@@ -184,7 +184,7 @@ func TestBrowserBackupsAndCertificate(t *testing.T) {
 	shelf := filepath.Join(t.TempDir(), "backups")
 	b.Send("backup-set", "The schedule is saved", "where", shelf)
 	b.Until(`document.querySelectorAll("[data-again=backups] tbody tr").length === 1`) // by itself
-	b.Do("check", chromedp.Click(browser.Form("backup-check")+" button"))
+	b.Do("check", browser.Click(browser.Form("backup-check")+" button"))
 	b.Text("The check begins within seconds")
 	b.Text("intact")
 	latest := func() string {
@@ -196,10 +196,10 @@ func TestBrowserBackupsAndCertificate(t *testing.T) {
 		return all[len(all)-1].ID
 	}
 	first := latest()
-	b.Do("once more", chromedp.Click(browser.Form("backup-now")+" button"))
+	b.Do("once more", browser.Click(browser.Form("backup-now")+" button"))
 	n.Wait("backing up again", func() bool { return latest() != first }) // the last one of a day is kept
 	b.Shots("admin-backups")
-	b.Do("a key", chromedp.Click(browser.Form("backup-key")+" button"))
+	b.Do("a key", browser.Click(browser.Form("backup-key")+" button"))
 	b.Text("AGE-SECRET-KEY-")
 	b.Until(`document.querySelector("[name=recipients]").value.startsWith("age1")`)
 
@@ -213,7 +213,7 @@ func TestBrowserBackupsAndCertificate(t *testing.T) {
 	upload := func(first, second, says string) {
 		t.Helper()
 		at := browser.Form("certificate-import")
-		b.Do("upload", chromedp.SetUploadFiles(at+" [name=certificate]", []string{first}), chromedp.SetUploadFiles(at+" [name=key]", []string{second}), chromedp.Click(at+" button"))
+		b.Do("upload", chromedp.SetUploadFiles(at+" [name=certificate]", []string{first}), chromedp.SetUploadFiles(at+" [name=key]", []string{second}), browser.Click(at+" button"))
 		b.Text(says)
 	}
 	upload(key, cert, "use PEM files")
@@ -224,6 +224,6 @@ func TestBrowserBackupsAndCertificate(t *testing.T) {
 	if out, _ := harness.Tool(t, "", "openssl", "s_client", "-connect", n.At("https"), "-servername", "mail."+domain); strings.Contains(out, "CN = own.test.example") {
 		t.Error("it is shown for names that it does not have")
 	}
-	b.Do("nobody asks in a test", chromedp.Evaluate[chromedp.Void]("window.confirm = () => true"), chromedp.Click(browser.Form("certificate-remove")+" button"))
+	b.Do("nobody asks in a test", chromedp.Evaluate[chromedp.Void]("window.confirm = () => true"), browser.Click(browser.Form("certificate-remove")+" button"))
 	b.Text("Removed: own.test.example")
 }

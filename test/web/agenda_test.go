@@ -219,7 +219,7 @@ func TestAgendaByMouseAndKeyboard(t *testing.T) {
 	a.Do("a guest", chromedp.SendKeys("[name=guests]", "bob@"+domain))
 	a.Text("14:00–15:00") // he is still at the dentist's
 	a.has("#known option")
-	a.Do("save", chromedp.Click("#save"))
+	a.Do("save", browser.Click("#save"))
 	a.has(`[title="Lunch, Tue, 12 Mar 2041, 12:30–13:30"]`)
 	a.synced("bob", "calendar", "DTSTART;TZID=Europe/Berlin:20410312T123000")
 
@@ -236,7 +236,7 @@ func TestAgendaByMouseAndKeyboard(t *testing.T) {
 	a.Do("a name", chromedp.SendKeys("[name=name-0-1]", "Zoe"))
 	a.choosePhoto(1024)
 	a.has("#save:enabled")
-	a.Do("save", chromedp.Click("#save"))
+	a.Do("save", browser.Click("#save"))
 	a.Until(`document.querySelector("header img.face").naturalWidth === 512`)
 }
 

@@ -75,7 +75,7 @@ func TestAssistantAcrossFailover(t *testing.T) {
 	}
 	b.Open("/account/assistants")
 	b.Text("Recent calls (10)")
-	b.Do("open the calls", chromedp.Click("main .more summary"))
+	b.Do("open the calls", browser.Click("main .more summary"))
 	b.Accessible(browser.Checker(t), "assistants-connected")
 }
 
@@ -97,11 +97,11 @@ func fillShop(n harness.Office) {
 func connectInBrowser(b *browser.Browser, page string) {
 	b.Open(page)
 	turn(b, "log in", chromedp.SetValue("[name=address]", "admin@"+domain), chromedp.SetValue("[name=password]", password),
-		chromedp.Click("main button.primary"))
+		browser.Click("main button.primary"))
 	b.Text("provider sees everything")
 	b.Accessible(browser.Checker(b.T), "assistant-consent")
 
-	b.Do("allow", chromedp.Click("[name=mail]"), chromedp.Click("[name=database]"), chromedp.Click("[value=allow]"))
+	b.Do("allow", browser.Click("[name=mail]"), browser.Click("[name=database]"), browser.Click("[value=allow]"))
 	b.Until(`document.body?.innerText == "back in the program"`)
 }
 

@@ -72,7 +72,7 @@ func (s consoleShop) saveAs(name string) {
 	s.T.Helper()
 	s.click(".menu:has(#save) summary")
 	if name != "" {
-		s.Do("name it", chromedp.SetValue("#save [name=name]", name), chromedp.Click("#save [name=shared]"))
+		s.Do("name it", chromedp.SetValue("#save [name=name]", name), browser.Click("#save [name=shared]"))
 	}
 	s.click(`#save [type=submit]`)
 	s.Until(`!document.querySelector("[open] > #save")`)

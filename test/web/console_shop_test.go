@@ -53,7 +53,7 @@ func TestBrowserConsoleBesideAnotherClient(t *testing.T) {
 
 func (s consoleShop) click(selector string) {
 	s.T.Helper()
-	s.Do("click "+selector, chromedp.Click(selector))
+	s.Do("click "+selector, browser.Click(selector))
 }
 
 func (s consoleShop) expect(sql, want string) {
@@ -226,10 +226,10 @@ func (s consoleShop) importSheet() {
 		s.T.Fatal(err)
 	}
 	s.Open("/sql/shop/files")
-	s.Do("import", chromedp.SetUploadFiles("[name=file]", []string{file}), chromedp.Click("#import .primary"))
+	s.Do("import", chromedp.SetUploadFiles("[name=file]", []string{file}), browser.Click("#import .primary"))
 	s.Text("serial number for a date")
 	s.Shots("console-import")
-	s.Do("confirm", chromedp.SetValue("#column-2", "date-serial"), chromedp.Click(".review button"))
+	s.Do("confirm", chromedp.SetValue("#column-2", "date-serial"), browser.Click(".review button"))
 	s.Text("Imported: 1 table")
 	s.expect("SELECT pg_typeof(day), pg_typeof(at), due + 1 FROM sales", "[[date timestamp without time zone 2026-03-15]]")
 }

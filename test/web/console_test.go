@@ -23,17 +23,17 @@ func TestBrowserConsole(t *testing.T) {
 	b.LogIn("admin@"+domain, password)
 	b.Text("full access")
 	b.Shots("databases")
-	b.Do("open shop", chromedp.Click(`.shelves a[href="/sql/shop"]`), chromedp.WaitVisible("sql-editor.live"))
+	b.Do("open shop", browser.Click(`.shelves a[href="/sql/shop"]`), chromedp.WaitVisible("sql-editor.live"))
 	b.Do("type", chromedp.SendKeys("#sql", "SELECT * FROM it"), chromedp.WaitVisible(".offers [data-name=item]"), chromedp.SendKeys("#sql", "\t ORDER BY id"),
-		chromedp.Click("form.ask button.primary"), chromedp.WaitVisible(".result table"))
+		browser.Click("form.ask button.primary"), chromedp.WaitVisible(".result table"))
 	b.Text("Rows 1 to 100 of 120")
 	b.Shots("console")
-	b.Do("next page", chromedp.Click(`[rel="next"]`))
+	b.Do("next page", browser.Click(`[rel="next"]`))
 	b.Text("Rows 101 to 120 of 120")
-	b.Do("count values", chromedp.Click(".result th:nth-child(2) .head"), chromedp.Click(".result th:nth-child(2) .drop a[href*=_facet]"), chromedp.WaitVisible(".facet"))
-	b.Do("pick one", chromedp.Click(".facet li:nth-child(2) a"))
+	b.Do("count values", browser.Click(".result th:nth-child(2) .head"), browser.Click(".result th:nth-child(2) .drop a[href*=_facet]"), chromedp.WaitVisible(".facet"))
+	b.Do("pick one", browser.Click(".facet li:nth-child(2) a"))
 	b.Text("of 40")
-	b.Do("follow a foreign key", chromedp.Click(".result td:nth-child(2) a"))
+	b.Do("follow a foreign key", browser.Click(".result td:nth-child(2) a"))
 	b.Text("Bolt & Sons")
 	b.Open("/sql/shop?sql=SELECT+m.name,+sum(price)+AS+total+FROM+item+JOIN+maker+m+ON+m.id+%3D+maker+GROUP+BY+1&_view=chart")
 	b.Do("a chart", chromedp.WaitVisible("svg rect"))
@@ -46,24 +46,24 @@ func TestBrowserConsole(t *testing.T) {
 		return string(n.Command("", "sql", "-d", "shop", "-c", "SELECT 'n' || count(*) FROM item WHERE price = 0"))
 	}
 	b.Open("/sql/shop?_write=1")
-	b.Do("change rows", chromedp.SendKeys("#sql", "UPDATE item SET price = 0 WHERE id <= :last"), chromedp.Click("form.ask button.primary"), chromedp.WaitVisible("[name=last]"))
-	b.Do("say which", chromedp.SendKeys("[name=last]", "30"), chromedp.Click("form.ask button.primary"))
+	b.Do("change rows", chromedp.SendKeys("#sql", "UPDATE item SET price = 0 WHERE id <= :last"), browser.Click("form.ask button.primary"), chromedp.WaitVisible("[name=last]"))
+	b.Do("say which", chromedp.SendKeys("[name=last]", "30"), browser.Click("form.ask button.primary"))
 	b.Text("30 rows will change.")
 	b.Shots("console-write")
 	if got := zeroes(); !strings.Contains(got, `"n0"`) {
 		t.Errorf("before the commit: %q", got)
 	}
-	b.Do("commit", chromedp.Click("[name=commit]"))
+	b.Do("commit", browser.Click("[name=commit]"))
 	b.Text("Committed. Rows changed: 30.")
 	if got := zeroes(); !strings.Contains(got, `"n30"`) {
 		t.Errorf("after the commit: %q", got)
 	}
 
 	b.Open("/sql/shop")
-	b.Do("make an error", chromedp.SendKeys("#sql", "SELECT 42 ASS answer"), chromedp.Click("form.ask button.primary"), chromedp.WaitVisible("main .notice.fail"))
+	b.Do("make an error", chromedp.SendKeys("#sql", "SELECT 42 ASS answer"), browser.Click("form.ask button.primary"), chromedp.WaitVisible("main .notice.fail"))
 	b.Until(`location.search.includes("ASS")`)
 	b.Open("/sql/shop?sql=SELECT+42+AS+answer")
-	b.Do("save", chromedp.Click(".views .menu:last-of-type summary"), chromedp.SendKeys(".views [name=name]", "the answer"), chromedp.Click(`.views input[type="submit"]`))
+	b.Do("save", browser.Click(".views .menu:last-of-type summary"), chromedp.SendKeys(".views [name=name]", "the answer"), browser.Click(`.views input[type="submit"]`))
 	b.Text("the answer")
 	b.WithoutScript()
 	b.Open("/sql/shop?sql=SELECT+name+FROM+item+ORDER+BY+id&_sort=-name&_page=1")
@@ -87,10 +87,10 @@ func TestBrowserFiles(t *testing.T) {
 	b := browser.New(t, n)
 	b.Open("/sql/shop")
 	b.LogIn("admin@"+domain, password)
-	b.Do("to the files", chromedp.Click(`.side a[href="/sql/shop/files"]`), chromedp.WaitVisible("[name=file]"))
+	b.Do("to the files", browser.Click(`.side a[href="/sql/shop/files"]`), chromedp.WaitVisible("[name=file]"))
 	importing := func(file, says string) {
 		t.Helper()
-		b.Do("import", chromedp.SetUploadFiles("[name=file]", []string{file}), chromedp.Click("form[enctype] button"))
+		b.Do("import", chromedp.SetUploadFiles("[name=file]", []string{file}), browser.Click("form[enctype] button"))
 		b.Text(says)
 	}
 	importing(file, "Imported: 1 table, 1 row.")
@@ -105,8 +105,8 @@ func TestBrowserFiles(t *testing.T) {
 	}
 	importing(sums, "which is ambiguous")
 	b.Shots("files-review")
-	b.Do("confirm", chromedp.SetValue("#column-2", "date-mdy"), chromedp.Click(".review [name=skip-totals]"),
-		chromedp.Click(".review button"))
+	b.Do("confirm", chromedp.SetValue("#column-2", "date-mdy"), browser.Click(".review [name=skip-totals]"),
+		browser.Click(".review button"))
 	b.Text("Found 2: 1 imported, 0 already here, 1 skipped.")
 	b.Shots("files-skipped")
 	row := n.Command("", "sql", "-d", "shop", "-c",

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/chromedp"
-
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/jmaptest"
 	"trivet/internal/testkit/need"
@@ -287,7 +285,7 @@ type inBrowser struct{ *browser.Browser }
 func (b inBrowser) openAccount(name string) { b.Open("/admin/accounts/" + staff(name)) }
 
 func (b inBrowser) confirm(done string) {
-	b.Do("confirm", chromedp.Click("form:has([name=sure]) button.danger"))
+	b.Do("confirm", browser.Click("form:has([name=sure]) button.danger"))
 	b.Text(done)
 }
 
@@ -298,7 +296,7 @@ func (b inBrowser) hire(name string) {
 
 func (b inBrowser) promote(name string, _ bool) {
 	b.openAccount(name)
-	b.Do("switch the role", chromedp.Click("[name=admin]"))
+	b.Do("switch the role", browser.Click("[name=admin]"))
 	b.Send("account-admin", "Saved: "+staff(name))
 }
 
@@ -332,7 +330,7 @@ func (b inBrowser) giveBack(name string) {
 
 func (b inBrowser) removeEntry(name, kind string) {
 	b.openAccount(name)
-	b.Do("remove the "+kind, chromedp.Click("[data-kind="+kind+"] button"))
+	b.Do("remove the "+kind, browser.Click("[data-kind="+kind+"] button"))
 	b.Text("Remove this entry")
 	b.confirm("The entry is removed")
 }

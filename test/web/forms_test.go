@@ -20,9 +20,9 @@ func TestBrowserSaveBar(t *testing.T) {
 	checkFormLayout(mailChromium{b})
 	b.Shots("right-to-left")
 	b.Open("/admin/accounts/admin@" + domain)
-	save := chromedp.Click(".savebar .primary")
+	save := browser.Click(".savebar .primary")
 	b.Do("change", chromedp.SetValue("[name=targets]", "nonsense"),
-		chromedp.Click("[name=digest]"), chromedp.SetValue("[name=quota]", "500"))
+		browser.Click("[name=digest]"), chromedp.SetValue("[name=quota]", "500"))
 	b.Shots("savebar")
 	b.Do("be refused", save, chromedp.WaitVisible(".toast"),
 		chromedp.SetValue("[name=targets]", "ann@elsewhere.example"), save)
@@ -61,18 +61,18 @@ func TestBrowserTableByForm(t *testing.T) {
 	b.Open("/sql/shop/table")
 	b.LogIn("admin@"+domain, password)
 	b.Do("create", chromedp.SetValue("[name=name]", "note"),
-		chromedp.SetValue("[name=name0]", "title"), chromedp.Click("main .primary"))
+		chromedp.SetValue("[name=name0]", "title"), browser.Click("main .primary"))
 	b.Do("insert", chromedp.WaitVisible("sql-editor.live"),
 		chromedp.SendKeys(`[name="value.title"]`, "Frist\r"),
-		chromedp.Click(`.cell[value="id=1/title"]`), chromedp.WaitVisible(".editor"))
+		browser.Click(`.cell[value="id=1/title"]`), chromedp.WaitVisible(".editor"))
 	b.Key("First\r")
 	b.Until(`document.activeElement.matches(".cell") &&
 		document.activeElement.textContent === "First"`)
 	for kind, rows := range map[string]string{"bar": "6", "line": "20"} {
 		b.Open("/sql/shop?_view=chart&_chart=" + kind +
 			"&sql=SELECT+name,price,id*id/9+AS+stock+FROM+item+LIMIT+" + rows)
-		b.Do("share", chromedp.Click(".menu:has([name=shared]) summary"),
-			chromedp.Click("[name=shared]"), chromedp.SendKeys(".views [name=name]", kind+"\r"))
+		b.Do("share", browser.Click(".menu:has([name=shared]) summary"),
+			browser.Click("[name=shared]"), chromedp.SendKeys(".views [name=name]", kind+"\r"))
 		b.Until(`document.querySelector("#side").textContent.includes("` + kind + `team")`)
 	}
 	b.Open("/sql/shop/dashboard")

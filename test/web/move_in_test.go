@@ -51,7 +51,7 @@ func TestBrowserWizardMovesIn(t *testing.T) {
 	started, _ := harness.NewTLSNode(t, "--resolver", "off")
 	n, b := harness.Office{Node: started}, browser.New(t, started)
 	next := func(heading string) {
-		b.Do("go on", chromedp.Click(".row.end a.primary"))
+		b.Do("go on", browser.Click(".row.end a.primary"))
 		b.Text(heading)
 	}
 	b.Open("/setup/phone")

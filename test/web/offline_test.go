@@ -45,15 +45,16 @@ func TestBrowserOffline(t *testing.T) {
 	b.Follow("Floor plan") // was never opened
 	b.Text("The server cannot be reached")
 	for _, to := range []string{"bob@" + domain, "no address"} {
-		b.Do("write", chromedp.Click("#compose"), chromedp.SetValue("#to", to),
+		b.Do("write", browser.Click("#compose"), chromedp.SetValue("#to", to),
 			chromedp.SetValue("#subject", "From the tunnel"),
-			chromedp.Click(".primary[data-queue]"))
+			browser.Click(".primary[data-queue]"))
 		b.Until(`!!document.querySelector(".unsent") && !location.href.includes("compose")`)
 	}
 	b.Open("/account")
 	b.Text("not stored on this device")
 	b.Open("/mail")
-	b.Do("unfold", chromedp.Click(".unsent summary"))
+	b.Text("You are offline")
+	b.Do("unfold", browser.Click(".unsent summary"))
 	b.Text("From the tunnel")
 	b.Shots("offline-unsent")
 
@@ -84,14 +85,14 @@ func TestBrowserOfflineOtherAccount(t *testing.T) {
 	deviceAwaits(b, `await caches.match("/offline") && navigator.serviceWorker.controller`)
 	n.Kill()
 	b.Text("You are offline")
-	b.Do("write", chromedp.Click("#compose"), chromedp.SetValue("#to", "bob@"+domain),
-		chromedp.SetValue("#subject", "From the tunnel"), chromedp.Click(".primary[data-queue]"))
+	b.Do("write", browser.Click("#compose"), chromedp.SetValue("#to", "bob@"+domain),
+		chromedp.SetValue("#subject", "From the tunnel"), browser.Click(".primary[data-queue]"))
 	b.Until(`!!document.querySelector(".unsent") && !location.href.includes("compose")`)
 	b.Open("/account")
 	b.Text("not stored on this device")
 	b.Do("decline to log out", chromedp.Evaluate[chromedp.Void](
 		`window.confirm = (question) => { window.asked = question; }`),
-		chromedp.Click("#user-menu summary"), chromedp.Click("[action='/logout'] button"))
+		browser.Click("#user-menu summary"), browser.Click("[action='/logout'] button"))
 	b.Until(`!!window.asked?.includes("unsent messages")`)
 	n.Start()
 	b.Open("/login?again")
@@ -99,7 +100,7 @@ func TestBrowserOfflineOtherAccount(t *testing.T) {
 	b.Text("Another account wrote it")
 	b.Until(`!document.body.textContent.includes("From the tunnel") &&
 		!!localStorage.unsent`)
-	b.Do("log in again", chromedp.Click(".unsent summary"), chromedp.Click(".unsent a"),
+	b.Do("log in again", browser.Click(".unsent summary"), browser.Click(".unsent a"),
 		chromedp.WaitVisible("[name=password]"))
 	b.LogIn("admin@"+domain, password)
 	b.Text("Snow forecast")
@@ -122,7 +123,7 @@ func TestBrowserOfflineForms(t *testing.T) {
 		b.Until(`!!document.querySelector(".saves")`)
 		n.Kill()
 		b.Do("type", chromedp.SetValue("main [name="+form.field+"]", "Tunnel"),
-			chromedp.Click(form.button))
+			browser.Click(form.button))
 		b.Text("What you typed is kept")
 		n.Start()
 		b.Until(`document.querySelector("` + form.saved + `")?.textContent === "Tunnel"`)
@@ -192,7 +193,7 @@ func TestBrowserNotifications(t *testing.T) {
 	b.LogIn("admin@"+domain, password)
 	b.Text("Turn on")
 	b.Do("subscribe", chromedp.Evaluate[chromedp.Void]("("+deviceSubscribe+")('"+service.URL+"')"),
-		chromedp.Click("#subscribe button"))
+		browser.Click("#subscribe button"))
 	b.Text("Turn off")
 	arrive(n, "friend@elsewhere.example", "admin@"+domain)
 	n.Wait("pushing the first notification and the mail", func() bool { return pushes.Load() == 2 })

@@ -26,7 +26,7 @@ func stages() []stage {
 	begin := func(b *browser.Browser, what string) {
 		b.Open("/account/security")
 		form := "form[action$='" + what + "/new'] "
-		b.Do("begin", chromedp.SetValue(form+"[name=current]", password), chromedp.Click(form+"button"), chromedp.WaitVisible("form[action$='security/"+what+"']"))
+		b.Do("begin", chromedp.SetValue(form+"[name=current]", password), browser.Click(form+"button"), chromedp.WaitVisible("form[action$='security/"+what+"']"))
 	}
 	return []stage{
 		{"@passkey", func(b *browser.Browser) { begin(b, "passkey") }},
@@ -35,7 +35,7 @@ func stages() []stage {
 			secret = strings.ReplaceAll(says(b, "#totp-secret"), " ", "")
 		}},
 		{"@codes", func(b *browser.Browser) {
-			b.Do("the first code", chromedp.SetValue("[name=code]", harness.TOTPCode(b.T, secret, 0)), chromedp.Click("main button.primary"), chromedp.WaitVisible(".codes"))
+			b.Do("the first code", chromedp.SetValue("[name=code]", harness.TOTPCode(b.T, secret, 0)), browser.Click("main button.primary"), chromedp.WaitVisible(".codes"))
 		}},
 		{"@login", func(b *browser.Browser) {
 			b.Open("/account")

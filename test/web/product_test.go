@@ -64,7 +64,7 @@ func TestBrowserConflictingChanges(t *testing.T) {
 		b.Open(strings.ReplaceAll(c.page, "@", "@"+domain))
 		b.Do("type", chromedp.SetValue("(//*[@name='"+c.field+"'])[1]", c.typed))
 		run(c.other)
-		b.Do("save", chromedp.Click(c.button))
+		b.Do("save", browser.Click(c.button))
 		besideField(b, c.changed, c.shown)
 		n.Has(run(c.check), "!"+c.typed)
 		b.Shots("conflict-" + c.field)
@@ -101,12 +101,12 @@ func TestBrowserErrorsBesideFields(t *testing.T) {
 	b.WithoutScript()
 	b.Open("/account/webhooks")
 	b.Do("add a hook", chromedp.SetValue("[name=name]", "Mein CRM"),
-		chromedp.SetValue("[name=url]", "https://crm.example/"), chromedp.Click("main .primary"))
+		chromedp.SetValue("[name=url]", "https://crm.example/"), browser.Click("main .primary"))
 	besideField(b, "name", "Kleinbuchstaben")
 	b.Gone("lower-case")
 	b.Open("/account")
 	b.Do("mistype", chromedp.SetValue("#password [name=current]", password), chromedp.SetValue("[name=new]", "one password"),
-		chromedp.SetValue("[name=again]", "another"), chromedp.Click("#password .primary"))
+		chromedp.SetValue("[name=again]", "another"), browser.Click("#password .primary"))
 	besideField(b, "again", "Passwörter")
 	b.Open("/login?again")
 	b.LogIn("bob@"+domain, "mistyped")
@@ -158,7 +158,7 @@ func TestBrowserOnePlaceForSettings(t *testing.T) {
 	b.Until(mayLeave)
 	b.Do("write a script", chromedp.SetValue("[name=source]", "keep;"))
 	b.Until("!" + mayLeave)
-	b.Do("check it", chromedp.Click("[value=check]"), chromedp.WaitVisible(".notice.ok"))
+	b.Do("check it", browser.Click("[value=check]"), chromedp.WaitVisible(".notice.ok"))
 	b.Until("!" + mayLeave)
 }
 

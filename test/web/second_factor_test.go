@@ -54,13 +54,13 @@ func TestBrowserSecondFactor(t *testing.T) {
 	b.Text("your password alone")
 	b.Shots("security")
 	b.Do("begin", chromedp.SetValue("form[action$='totp/new'] [name=name]", "My phone"), chromedp.SetValue("form[action$='totp/new'] [name=current]", password),
-		chromedp.Click("form[action$='totp/new'] button"), chromedp.WaitVisible("#totp-secret"))
+		browser.Click("form[action$='totp/new'] button"), chromedp.WaitVisible("#totp-secret"))
 	b.Shots("totp")
 	key := strings.ReplaceAll(says(b, "#totp-secret"), " ", "")
-	b.Do("the first code", chromedp.SetValue("[name=code]", harness.TOTPCode(t, key, -1)), chromedp.Click("main button.primary"), chromedp.WaitVisible(".codes"))
+	b.Do("the first code", chromedp.SetValue("[name=code]", harness.TOTPCode(t, key, -1)), browser.Click("main button.primary"), chromedp.WaitVisible(".codes"))
 	b.Shots("recovery-codes")
 	recovery := says(b, ".codes li:nth-child(4) code")
-	b.Do("on", chromedp.Click("main a.primary"))
+	b.Do("on", browser.Click("main a.primary"))
 	b.Text("My phone")
 	b.Text("10 recovery codes are left")
 	b.Shots("security-on")
@@ -70,7 +70,7 @@ func TestBrowserSecondFactor(t *testing.T) {
 	b.Open("/account")
 	b.Text("mail programs and SQL need one")
 	b.Do("an app password", chromedp.SetValue("#app-passwords [name=name]", "Laptop"), chromedp.SetValue("#app-passwords [name=current]", password),
-		chromedp.Click("#app-passwords form.stack button"), chromedp.WaitVisible(".secret"))
+		browser.Click("#app-passwords form.stack button"), chromedp.WaitVisible(".secret"))
 	b.Shots("app-password")
 	if !n.IMAPOpens(admin, says(b, ".secret")) {
 		t.Error("the app password does not open IMAP")
@@ -85,7 +85,7 @@ func TestBrowserSecondFactor(t *testing.T) {
 	}
 	show := func(code string) {
 		t.Helper()
-		turn(b, "show "+code, chromedp.SetValue("[name=code]", code), chromedp.Click("form:has([name=code]) button"))
+		turn(b, "show "+code, chromedp.SetValue("[name=code]", code), browser.Click("form:has([name=code]) button"))
 	}
 	logOut()
 	b.Shots("second")
@@ -145,9 +145,9 @@ func TestBrowserPasskey(t *testing.T) {
 	b.Open("/account/security")
 	b.LogIn("admin@"+domain, password)
 	b.Do("begin", chromedp.SetValue("form[action$='passkey/new'] [name=name]", "My key"), chromedp.SetValue("form[action$='passkey/new'] [name=current]", password),
-		chromedp.Click("form[action$='passkey/new'] button"), chromedp.WaitVisible("tv-passkey button"))
+		browser.Click("form[action$='passkey/new'] button"), chromedp.WaitVisible("tv-passkey button"))
 	b.Shots("passkey")
-	b.Do("make it", chromedp.Click("tv-passkey button"), chromedp.WaitVisible(".codes"))
+	b.Do("make it", browser.Click("tv-passkey button"), chromedp.WaitVisible(".codes"))
 	// The passkey survives when the service takes the node's name, and when it takes another.
 	for _, service := range []string{"mx1.localhost", "mail.localhost"} {
 		n.Command("", "cluster", "name", service)
@@ -156,7 +156,7 @@ func TestBrowserPasskey(t *testing.T) {
 		b.LogIn("admin@"+domain, password)
 		b.Do("is asked", chromedp.WaitVisible("tv-passkey button"))
 		b.Shots("second-passkey")
-		b.Do("show it", chromedp.Click("tv-passkey button"))
+		b.Do("show it", browser.Click("tv-passkey button"))
 		isIn(b)
 	}
 	// Without the key, and with an answer made up, nobody gets in.
@@ -165,7 +165,7 @@ func TestBrowserPasskey(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.LogIn("admin@"+domain, password)
-	b.Do("a signature that is none", chromedp.WaitVisible("tv-passkey button"), chromedp.Click("tv-passkey button"))
+	b.Do("a signature that is none", chromedp.WaitVisible("tv-passkey button"), browser.Click("tv-passkey button"))
 	b.Text("This code is wrong")
 	where, err := chromedp.Run(b.Ctx, chromedp.Location())
 	if u, parseErr := url.Parse(where); err != nil || parseErr != nil || u.Path != "/login/second" {

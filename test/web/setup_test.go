@@ -70,7 +70,7 @@ func TestBrowserSetup(t *testing.T) {
 	b.Open(path)
 	b.Text("This link works once")
 	b.Shots("setup-begin")
-	b.Do("begin", chromedp.SetValue("[name=new]", next), chromedp.SetValue("[name=again]", next), chromedp.Click("main button.primary"))
+	b.Do("begin", chromedp.SetValue("[name=new]", next), chromedp.SetValue("[name=again]", next), browser.Click("main button.primary"))
 	b.Text("DNS records of " + domain)
 	b.Text("There is none: mail for " + domain + " is not delivered here")
 	b.Shots("setup-domain")
@@ -89,9 +89,9 @@ func TestBrowserSetup(t *testing.T) {
 	b.Until(fmt.Sprintf("%s === %d", right, before+2)) // by itself
 	b.Shots("setup-domain-ticked")
 
-	b.Do("next", chromedp.Click(`main a.primary[href="/setup/message"]`), chromedp.WaitVisible("[name=to]"))
+	b.Do("next", browser.Click(`main a.primary[href="/setup/message"]`), chromedp.WaitVisible("[name=to]"))
 	b.Text("No external mail has arrived yet")
-	b.Do("send", chromedp.SetValue("[name=to]", "friend@elsewhere.example"), chromedp.Click("form[action='/setup/message'] button"))
+	b.Do("send", chromedp.SetValue("[name=to]", "friend@elsewhere.example"), browser.Click("form[action='/setup/message'] button"))
 	b.Text("Delivery status")
 	b.Text("accepted by the receiving server") // by itself
 	if got := friend.Got(); len(got) != 1 {
@@ -101,7 +101,7 @@ func TestBrowserSetup(t *testing.T) {
 	b.Do("shows up", chromedp.WaitVisible(`//*[@data-part="arrivals"]//strong[.="friend@elsewhere.example"]`)) // by itself
 	b.Shots("setup-message")
 	w.Address("blocked.example") // nobody listens there
-	b.Do("send in vain", chromedp.SetValue("[name=to]", "x@blocked.example"), chromedp.Click("form[action='/setup/message'] button"))
+	b.Do("send in vain", chromedp.SetValue("[name=to]", "x@blocked.example"), browser.Click("form[action='/setup/message'] button"))
 	b.Text("Set up a smarthost")
 	b.Shots("setup-blocked")
 	b.Open("/setup/phone")

@@ -182,16 +182,16 @@ func TestSSOWithOpenIDProvider(t *testing.T) {
 
 	b := browserOn(n, t)
 	b.Open("/account")
-	b.Do("begin", chromedp.Click(`a[href^="/login/sso"]`))
+	b.Do("begin", browser.Click(`a[href^="/login/sso"]`))
 	b.Until(`!!document.querySelector("[name=who]")`)
-	b.Do("log in", chromedp.SetValue("[name=who]", "u1 ann@a.example it"), chromedp.Click("button"))
+	b.Do("log in", chromedp.SetValue("[name=who]", "u1 ann@a.example it"), browser.Click("button"))
 	b.Until(`location.pathname == "/account" && document.readyState == "complete"`)
 	n.Run("account show ann@a.example", "Person u1")
 	n.Run("domain administrator a.example", "ann@a.example")
 	appPassword := func(name, want string) {
 		b.Open("/account")
 		const form = `[action="/account/app-passwords"] `
-		b.Do("add", chromedp.SetValue(form+"[name=name]", name), chromedp.Click(form+"button"))
+		b.Do("add", chromedp.SetValue(form+"[name=name]", name), browser.Click(form+"button"))
 		b.Until(want)
 	}
 	appPassword("phone", `/\w{5}-\w{5}-\w{5}-\w{5}/.test(document.body.innerText)`)
@@ -234,18 +234,18 @@ func TestSSOWithOpenIDProvider(t *testing.T) {
 
 	// A second factor is asked for after the provider, and keeps its tokens out.
 	b.Open("/account/security")
-	turn(b, "enrol", chromedp.Click("form[action$='totp/new'] button"))
+	turn(b, "enrol", browser.Click("form[action$='totp/new'] button"))
 	key := strings.ReplaceAll(says(b, "#totp-secret"), " ", "")
 	enter := func(step int) {
 		b.Until(`!!document.querySelector("[name=code]") && document.readyState == "complete"`)
 		turn(b, "code", chromedp.SetValue("[name=code]", harness.TOTPCode(t, key, step)),
-			chromedp.Click("main button.primary"))
+			browser.Click("main button.primary"))
 	}
 	enter(0)
 	bearer(n, "ann@a.example", signed, false)
 	n.Run("account session end ann@a.example")
 	b.Open("/account")
-	b.Do("again", chromedp.Click(`a[href^="/login/sso"]`))
+	b.Do("again", browser.Click(`a[href^="/login/sso"]`))
 	enter(1)
 
 	n.Run("sso oauth on --issuer " + n.URL(""))

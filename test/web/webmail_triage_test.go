@@ -11,6 +11,7 @@ import (
 	"github.com/emersion/go-imap/v2"
 
 	"trivet/internal/testkit/await"
+	"trivet/test/internal/browser"
 )
 
 // tasksIn waits until a mailbox has exactly some tasks; "*" follows one that is starred.
@@ -73,7 +74,7 @@ func TestBrowserTriageOnASlowLink(t *testing.T) {
 	d.Do("enter the message by keyboard", chromedp.Evaluate[chromedp.Void](`frames[0].focus()`))
 	d.TypeAhead("x")
 	d.Text("1 selected")
-	d.Do("click into the message", chromedp.Click("iframe.html"))
+	d.Do("click into the message", browser.Click("iframe.html"))
 	d.holds(`$(".reading:focus")`)
 	d.TypeAhead("xj")
 	d.reads(12)

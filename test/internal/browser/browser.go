@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -69,12 +70,15 @@ func (b *Browser) Do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
+// staleElement matches Chromium's errors for an element that has left its page.
+var staleElement = regexp.MustCompile(`(?i)node with given id|node is detached`)
+
 // take does a step, and again if the driver had found its element in a page that was replaced
 // meanwhile: it fails then before it clicks or types.
 func (b *Browser) take(step chromedp.Action[chromedp.Void]) error {
 	for begun := time.Now(); ; time.Sleep(harness.Backoff(begun)) {
 		err := chromedp.Do(b.Ctx, step)
-		if err == nil || !strings.Contains(err.Error(), "node with given id") || time.Since(begun) > harness.Patience {
+		if err == nil || !staleElement.MatchString(err.Error()) || time.Since(begun) > harness.Patience {
 			return err
 		}
 	}
@@ -88,11 +92,11 @@ func (b *Browser) Open(path string) {
 	b.Do("open "+path, chromedp.Navigate(b.URL+path), chromedp.WaitReady("main"))
 }
 
-// Text waits until the page says something.
+// Text waits until the page has loaded and says something.
 func (b *Browser) Text(want string) {
 	b.T.Helper()
 	await.Success(b.T, "the page", func() error {
-		text, err := chromedp.Run(b.Ctx, chromedp.Text("body"))
+		text, err := chromedp.Run(b.Ctx, chromedp.Text("body", chromedp.After(awaitLoad)))
 		return cmp.Or(err, harness.Contains(text, want))
 	})
 }
@@ -101,7 +105,7 @@ func (b *Browser) Text(want string) {
 func (b *Browser) absentFrom(selector, what string) {
 	b.T.Helper()
 	await.True(b.T, what+" to disappear", func() bool {
-		text, err := chromedp.Run(b.Ctx, chromedp.Text(selector))
+		text, err := chromedp.Run(b.Ctx, chromedp.Text(selector, chromedp.After(awaitLoad)))
 		return err == nil && !strings.Contains(text, what)
 	})
 }
@@ -122,14 +126,14 @@ func (b *Browser) Until(expression string) {
 // LogOut logs out through the user's menu.
 func (b *Browser) LogOut() {
 	b.T.Helper()
-	b.Do("log out", chromedp.Click("#user-menu summary"), chromedp.Click("[action='/logout'] button"),
+	b.Do("log out", Click("#user-menu summary"), Click("[action='/logout'] button"),
 		chromedp.WaitVisible("[name=password]"))
 }
 
 func (b *Browser) LogIn(address, password string) {
 	b.T.Helper()
 	b.Do("log in", chromedp.SetValue("[name=address]", address), chromedp.SetValue("[name=password]", password),
-		chromedp.Click("main button.primary"))
+		Click("main button.primary"))
 }
 
 // Look describes the screen on which a page is shown.

@@ -33,7 +33,7 @@ func (b *Browser) Send(action, done string, fields ...string) {
 	for i := 0; i+1 < len(fields); i += 2 {
 		b.Do("fill in "+fields[i], chromedp.SetValue(Form(action)+" [name="+fields[i]+"]", fields[i+1]))
 	}
-	b.Do("send "+action, chromedp.Click(
+	b.Do("send "+action, Click(
 		Form(action)+":not(.saves [data-save]) button:not([type=button]), "+
 			".savebar:not([hidden]) .primary"))
 	b.Text(done)
@@ -148,7 +148,7 @@ func (b *Browser) TypeAhead(keys string) {
 // Follow clicks on the first link or button that says something, outside the side bar of settings.
 func (b *Browser) Follow(text string) {
 	b.T.Helper()
-	b.Do("click on "+text, chromedp.Click(`(//*[self::a or self::button][contains(normalize-space(.), "`+text+`") or @aria-label="`+text+`"][not(ancestor::details[not(@open)])][not(ancestor::dialog)]`+
+	b.Do("click on "+text, Click(`(//*[self::a or self::button][contains(normalize-space(.), "`+text+`") or @aria-label="`+text+`"][not(ancestor::details[not(@open)])][not(ancestor::dialog)]`+
 		`[not(ancestor::nav[following-sibling::*[@id="content"]])])[1]`))
 }
 

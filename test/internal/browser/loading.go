@@ -1,0 +1,38 @@
+package browser
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"trivet/test/internal/harness"
+)
+
+// Click clicks on an element once its page has loaded. [chromedp.Click] does not wait for that, and
+// misses if a style sheet moves the element after it was measured.
+func Click(selector string) chromedp.Action[chromedp.Void] {
+	return func(ctx context.Context, tab *chromedp.Target) (chromedp.Void, error) {
+		if _, err := chromedp.WaitVisible(selector, chromedp.After(awaitLoad))(ctx, tab); err != nil {
+			return chromedp.Void{}, err
+		}
+
+		return chromedp.Click(selector)(ctx, tab) // looks again: a script may have replaced the element
+	}
+}
+
+// awaitLoad waits for the page's load event. That does not include what scripts fetch or import later.
+func awaitLoad(ctx context.Context, tab *chromedp.Target, _ []*chromedp.Node) error {
+	for begun := time.Now(); ; time.Sleep(harness.Backoff(begun)) {
+		state, err := chromedp.Evaluate[string]("document.readyState")(ctx, tab)
+		if state == "complete" {
+			return nil
+		}
+
+		if time.Since(begun) > harness.Patience {
+			return cmp.Or(err, fmt.Errorf("the page has not loaded: its state is %q", state))
+		}
+	}
+}
