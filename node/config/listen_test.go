@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"trivet/internal/testkit/freeport"
 )
 
 func TestListenMap(t *testing.T) {
@@ -48,7 +50,7 @@ func TestOpenAllOrNone(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	free := freeAddress(t)
+	free := freeport.Addr(t)
 	m := ListenMap{ListenSMTP: free, ListenIMAP: taken.Addr().String()}
 	if _, err := m.Open(false); err == nil || !strings.Contains(err.Error(),
 		"another program has it") {
@@ -83,17 +85,6 @@ func TestUnservedIsNotOpened(t *testing.T) {
 	if names := slices.Collect(maps.Keys(opened)); !slices.Equal(names, []string{ListenHTTP}) {
 		t.Errorf("opened %v", names)
 	}
-}
-
-// freeAddress is one that nobody listened on a moment ago.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func TestAdoptKeepsOnlyWhatIsStillWanted(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/node/health"
 	"trivet/node/nodetest"
 	senders "trivet/spam/sender"
@@ -57,11 +58,7 @@ func TestDoctorAsksClamd(t *testing.T) {
 			t.Errorf("%q: %+v", test.reply, f)
 		}
 	}
-	gone := fakeClamd(t, "")
-	if l, err := net.Listen("tcp", "127.0.0.1:0"); err == nil {
-		gone = l.Addr().String()
-		l.Close()
-	}
+	gone := freeport.Addr(t)
 	if f := clamdFinding(t.Context(), gone, now); f.Status != health.Fail ||
 		!strings.Contains(f.Advice.String(), "deferred") {
 		t.Errorf("a clamd that is not there: %+v", f)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -76,7 +77,7 @@ func appProjectIn(t *testing.T, dir string, files harness.SiteFiles) string {
 
 // appUsesInWorkerd bundles all uses with wrangler, and returns the address of a workerd with them.
 func appUsesInWorkerd(t *testing.T, dir string, uses []txtar.File) string {
-	address := harness.FreeAddr(t)
+	address := freeport.Addr(t)
 	files := harness.SiteFiles{"config.capnp": fmt.Sprintf(appPackagesWorkerd, address)}
 	var routes strings.Builder
 	for _, use := range uses {

@@ -24,6 +24,7 @@ import (
 
 	"trivet/internal/app/project"
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -286,7 +287,7 @@ func (w wrangler) command(dir string, args ...string) *exec.Cmd {
 func (w wrangler) run(dir string, args ...string) { must(w.command(dir, args...).Output())(w.t) }
 
 func (w wrangler) serve(dir string, args ...string) (address string, stop func()) {
-	address = harness.FreeAddr(w.t)
+	address = freeport.Addr(w.t)
 	host, port, _ := net.SplitHostPort(address)
 	cmd := w.command(dir, append(args, "--ip", host, "--port", port, "--inspector-port", "0", "--local-protocol", "https")...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/browser"
 	"trivet/test/internal/harness"
 )
@@ -127,9 +128,9 @@ func TestSiteCertificateAndDoctor(t *testing.T) {
 	}
 	kept, lost := t.TempDir(), t.TempDir()
 	siteRules(n, `rule = [{proxy = ['http://%[1]s']}, {proxy = ['fastcgi://%[1]s'], root = %[2]q},
-		{proxy = ['fastcgi://%[1]s'], root = %[3]q}]`, harness.FreeAddr(t), kept, lost)
+		{proxy = ['fastcgi://%[1]s'], root = %[3]q}]`, freeport.Addr(t), kept, lost)
 	os.Remove(lost)
-	out, _ := n.Try("", "doctor", "--no-blocklists", "--ntp", harness.FreeAddr(t), "--reach", n.At("smtp"))
+	out, _ := n.Try("", "doctor", "--no-blocklists", "--ntp", freeport.Addr(t), "--reach", n.At("smtp"))
 	for _, finding := range strings.Fields(`here elsewhere covered uncovered start sandbox
 		backed-up root-apart copy-root`) {
 		if !strings.Contains(string(out), "sites.finding-"+finding) {

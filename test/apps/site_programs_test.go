@@ -9,13 +9,14 @@ import (
 
 	"golang.org/x/net/websocket"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
 
 func sitePHP(t *testing.T, n *harness.Node, settings string) (address string) {
 	found, _ := filepath.Glob("/usr/sbin/php-fpm*")
-	address = harness.FreeAddr(t)
+	address = freeport.Addr(t)
 	dir := harness.SiteFiles{"conf": fmt.Sprintf("error_log = %s/log\n[www]\nuser = %d\ngroup = %d\n"+
 		"listen = %s\npm = static\npm.max_children = 1\n%s\n",
 		t.TempDir(), os.Getuid(), os.Getgid(), address, settings)}.Folder(t)
@@ -58,14 +59,14 @@ func TestSitePHP(t *testing.T) {
 	body, kind := harness.SiteUpload("a", "b", "photo", strings.Repeat("x", 300_000))
 	v.Post("/", body, kind).Is(200, "size=300000")
 	harness.SiteRefused(n, "data directory", "site", "deploy", "club", harness.SiteFiles{"site.toml": fmt.Sprintf(
-		"[[rule]]\nproxy = ['fastcgi://%s']\nroot = %q", harness.FreeAddr(t), n.Data)}.Folder(t))
+		"[[rule]]\nproxy = ['fastcgi://%s']\nroot = %q", freeport.Addr(t), n.Data)}.Folder(t))
 }
 
 // Debian's DokuWiki and websocketd stand behind one name and Trivet's login.
 func TestSiteRealPrograms(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "dokuwiki-addsite")
-	n, sockets := harness.NewSiteNode(t), harness.FreeAddr(t)
+	n, sockets := harness.NewSiteNode(t), freeport.Addr(t)
 	harness.SiteProgram(t, n, sockets, "websocketd", "--address=127.0.0.1", "--port="+harness.Port(sockets),
 		"sh", "-c", `while read line; do echo "$HTTP_X_TRIVET_USER: $line"; done`)
 	wiki := harness.SiteFiles{

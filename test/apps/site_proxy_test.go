@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/net/websocket"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -117,6 +118,6 @@ func TestSiteUpstreams(t *testing.T) {
 		return strings.Contains(string(n.Plain("site", "log", "club")), b.URL+" is down")
 	})
 	want(v, "aaa")
-	siteRules(n, "[[rule]]\nproxy = [%q, 'http://%s']", a.URL, harness.FreeAddr(t))
+	siteRules(n, "[[rule]]\nproxy = [%q, 'http://%s']", a.URL, freeport.Addr(t))
 	want(v, "aaa")
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -25,7 +26,7 @@ func TestBenchApp(t *testing.T) {
 	n := harness.NewSiteNode(t)
 	harness.SiteDeploy(n, harness.SiteFiles{"migrations/1.sql": harness.AppBenchSchema,
 		"app.js": fmt.Sprintf(harness.AppBenchHandler, "env.DB.prepare(sql).bind(id).first()")})
-	address, packages := harness.FreeAddr(t), harness.NPMPackage(t, "workerd@1.20261211.1")
+	address, packages := freeport.Addr(t), harness.NPMPackage(t, "workerd@1.20261211.1")
 	workerd := need.Command(t, filepath.Join(packages, "node_modules", harness.AppWorkerd, "bin/workerd"),
 		"serve", "config.capnp")
 	workerd.Dir = harness.SiteFiles{"config.capnp": fmt.Sprintf(harness.AppBenchConfig, address),

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"trivet/auth"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/sqlcount"
 	"trivet/node"
 	"trivet/node/config"
@@ -90,11 +91,11 @@ type inProcess struct {
 }
 
 func startInProcess(t *testing.T) inProcess {
-	n := inProcess{smtp: harness.FreeAddr(t), imap: harness.FreeAddr(t), user: "admin@" + domain}
+	n := inProcess{smtp: freeport.Addr(t), imap: freeport.Addr(t), user: "admin@" + domain}
 	settings, dir := config.Default(), datadir.Dir(t.TempDir())
 	settings.Node, settings.Resolver = "one", config.Text(senderDNS(t))
 	settings.Listen = config.ListenMap{config.ListenSMTP: n.smtp, config.ListenIMAP: n.imap,
-		config.ListenHTTP: harness.FreeAddr(t)}
+		config.ListenHTTP: freeport.Addr(t)}
 	verifier, err := auth.NewVerifier(password)
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -146,7 +147,7 @@ func (g growth) backUp() {
 // join adds a node that does not vote, and removes it again.
 func (g growth) join() {
 	n := &harness.Node{T: g.T, Data: g.Data + ".joined", Listen: harness.UsualListeners(g.T)}
-	n.Listen["cluster"] = harness.FreeAddr(g.T)
+	n.Listen["cluster"] = freeport.Addr(g.T)
 	defer os.RemoveAll(n.Data)
 	(&harness.Cluster{T: g.T, Nodes: []*harness.Node{g.Node}}).Join(n, "--replica")
 	defer n.Stop()

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -21,7 +22,7 @@ func BenchmarkList(b *testing.B) {
 		sinks = append(sinks, w.Sink(fmt.Sprintf("m%d.example", i)))
 	}
 	n := &harness.Node{T: b, Data: b.TempDir(), Flags: w.Flags("lists.example"), Listen: map[string]string{
-		"smtp": w.Address("lists.example"), "imap": harness.FreeAddr(b), "http": harness.FreeAddr(b), "https": harness.FreeAddr(b)}}
+		"smtp": w.Address("lists.example"), "imap": freeport.Addr(b), "http": freeport.Addr(b), "https": freeport.Addr(b)}}
 	n.Command(password, "setup", "admin@lists.example", "--password-stdin", "--listen", n.ListenFlag())
 	n.Start()
 	b.Cleanup(n.Stop)

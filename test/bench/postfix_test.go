@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -137,8 +138,8 @@ func trivetMailPeer(t *testing.T, binary string, nodes int) *mailPeer {
 func classicMailPeer(t *testing.T) *mailPeer {
 	need.Program(t, "postfix")
 	need.Program(t, "/usr/lib/dovecot/lmtp")
-	p := &mailPeer{smtp: harness.FreeAddr(t), submissions: harness.FreeAddr(t), messages: 400}
-	lmtp, sasl, pem := harness.FreeAddr(t), harness.FreeAddr(t), filepath.Join(t.TempDir(), "server.pem")
+	p := &mailPeer{smtp: freeport.Addr(t), submissions: freeport.Addr(t), messages: 400}
+	lmtp, sasl, pem := freeport.Addr(t), freeport.Addr(t), filepath.Join(t.TempDir(), "server.pem")
 	if out, err := need.Command(t, "openssl", "req", "-x509", "-nodes", "-subj", "/CN="+domain,
 		"-keyout", pem, "-out", pem).CombinedOutput(); err != nil {
 		t.Fatalf("openssl: %v\n%s", err, out)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -39,7 +40,7 @@ func benchmarkOutbound(b *testing.B, size int) {
 	}
 	first := c.Nodes[0]
 	first.Stop()
-	first.Listen["submission"] = harness.FreeAddr(b)
+	first.Listen["submission"] = freeport.Addr(b)
 	first.Flags = append(flags, "--listen", first.ListenFlag())
 	first.Start()
 	c.Settle()

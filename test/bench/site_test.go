@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -23,7 +24,7 @@ type siteServer struct {
 }
 
 func siteNginx(t *testing.T, n *harness.Node, root, upstream string) siteServer {
-	address := harness.FreeAddr(t)
+	address := freeport.Addr(t)
 	cert, key := harness.SiteCertificate(t, harness.SiteHost)
 	dir := harness.SiteFiles{"conf": fmt.Sprintf(`daemon off; master_process off; pid pid; events {}
 		http { access_log off; keepalive_requests 1000000; ssl_protocols TLSv1.3;

@@ -28,6 +28,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -180,7 +181,7 @@ func benchRqlite(t *testing.T, program string, size int) *sqlPeer {
 	var all []*exec.Cmd
 	first := ""
 	for i := range size {
-		addr, raft := harness.FreeAddr(t), harness.FreeAddr(t)
+		addr, raft := freeport.Addr(t), freeport.Addr(t)
 		args := []string{"-node-id", strconv.Itoa(i + 1), "-http-addr", addr, "-raft-addr", raft}
 		if first == "" {
 			first = raft

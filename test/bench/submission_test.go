@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -25,8 +26,8 @@ import (
 // environment is that of [BenchmarkSystem].
 func BenchmarkSubmission(b *testing.B) {
 	s := prepareSystem(b)
-	s.node = &harness.Node{T: b, Data: filepath.Join(s.dir, "data"), Listen: map[string]string{"smtp": harness.FreeAddr(b), "imap": harness.FreeAddr(b), "http": harness.FreeAddr(b),
-		"submission": harness.FreeAddr(b), "submissions": harness.FreeAddr(b)}}
+	s.node = &harness.Node{T: b, Data: filepath.Join(s.dir, "data"), Listen: map[string]string{"smtp": freeport.Addr(b), "imap": freeport.Addr(b), "http": freeport.Addr(b),
+		"submission": freeport.Addr(b), "submissions": freeport.Addr(b)}}
 	s.node.Command(password, "setup", "admin@"+domain, "--password-stdin", "--resolver", "off", "--submission-messages", "0",
 		"--submission-recipients", "0", "--listen", s.node.ListenFlag())
 	s.start()

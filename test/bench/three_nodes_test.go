@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/internal/testkit/postgres"
 	"trivet/test/internal/harness"
@@ -42,7 +43,7 @@ var clusterLoads = []struct {
 // besideStandbys compares the leader with the primary, and a follower with the primary as seen from a
 // standby's place.
 func besideStandbys(t *testing.T, roundTrip time.Duration) {
-	address := harness.FreeAddr(t)
+	address := freeport.Addr(t)
 	near, far := postgres.StartReplicated(t, address, harness.Distant(t, address, roundTrip))
 	pgbench(t, near, createItem, "-t1")
 

@@ -22,6 +22,7 @@ import (
 	"github.com/letsencrypt/pebble/v2/ca"
 
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -206,7 +207,7 @@ func TestACMERefusal(t *testing.T) {
 	if out, err := n.Try("", "certificate", "obtain"); err == nil || !strings.Contains(err.Error(), "certificate acme --agree") {
 		t.Errorf("without agreeing: %s, %v", out, err)
 	}
-	nobody := harness.FreeAddr(t)
+	nobody := freeport.Addr(t)
 	a := harness.NewAuthority(t, z, nobody, nobody)
 	a.Agree(n, "http-01")
 	n.Wait("saying what the authority refused", func() bool {
@@ -236,7 +237,7 @@ func newClusterWithFlags(t *testing.T, flags []string) *harness.Cluster {
 	c := &harness.Cluster{T: t}
 	for i := range 3 {
 		n := &harness.Node{T: t, Data: t.TempDir() + "/data", Flags: flags,
-			Listen: map[string]string{"smtp": harness.FreeAddr(t), "imap": harness.FreeAddr(t), "imaps": harness.FreeAddr(t), "http": harness.FreeAddr(t), "https": harness.FreeAddr(t), "cluster": harness.FreeAddr(t)}}
+			Listen: map[string]string{"smtp": freeport.Addr(t), "imap": freeport.Addr(t), "imaps": freeport.Addr(t), "http": freeport.Addr(t), "https": freeport.Addr(t), "cluster": freeport.Addr(t)}}
 		if i == 0 {
 			n.Command(password, "setup", "admin@"+domain, "--password-stdin", "--listen", n.ListenFlag())
 		} else {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/emersion/go-imap/v2"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -113,7 +114,7 @@ func TestBackupAndRestore(t *testing.T) {
 		}
 	}
 
-	n := &harness.Node{T: t, Data: filepath.Join(t.TempDir(), "restored"), Listen: map[string]string{"smtp": harness.FreeAddr(t), "imap": harness.FreeAddr(t), "http": harness.FreeAddr(t), "cluster": harness.FreeAddr(t)}}
+	n := &harness.Node{T: t, Data: filepath.Join(t.TempDir(), "restored"), Listen: map[string]string{"smtp": freeport.Addr(t), "imap": freeport.Addr(t), "http": freeport.Addr(t), "cluster": freeport.Addr(t)}}
 	n.Command("", "restore", to, "--listen", n.ListenFlag())
 	n.Start()
 	t.Cleanup(n.Stop)

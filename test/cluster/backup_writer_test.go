@@ -7,13 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
 // copyOf restarts a node, and returns a stopped copy of it with ports of its own.
 func copyOf(n harness.Office) harness.Office {
 	c := &harness.Node{T: n.T, Data: filepath.Join(n.T.TempDir(), "data"), Listen: harness.UsualListeners(n.T)}
-	c.Listen["cluster"] = harness.FreeAddr(n.T)
+	c.Listen["cluster"] = freeport.Addr(n.T)
 	c.Flags = append([]string{"--listen", c.ListenFlag()}, quickHousekeeping...)
 	n.Stop()
 	n.Must(harness.Run(n.T, "cp", "-a", n.Data, c.Data))

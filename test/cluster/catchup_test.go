@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -62,7 +63,7 @@ func TestCatchUpByState(t *testing.T) {
 	late.CheckInbox("ann", mails)
 
 	fresh := &harness.Node{T: t, Data: filepath.Join(t.TempDir(), "data"), Flags: late.Flags,
-		Listen: map[string]string{"smtp": harness.FreeAddr(t), "imap": harness.FreeAddr(t), "http": harness.FreeAddr(t), "cluster": harness.FreeAddr(t)}}
+		Listen: map[string]string{"smtp": freeport.Addr(t), "imap": freeport.Addr(t), "http": freeport.Addr(t), "cluster": freeport.Addr(t)}}
 	c.Join(fresh)
 	c.Nodes = append(c.Nodes, fresh)
 	fresh.Start()

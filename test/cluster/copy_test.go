@@ -7,14 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
 // beside returns a node that has its own ports and no data yet.
 func beside(t *testing.T) harness.Office {
 	n := &harness.Node{T: t, Data: filepath.Join(t.TempDir(), "data"), Listen: harness.UsualListeners(t)}
-	n.Listen["submission"] = harness.FreeAddr(t)
-	n.Listen["proxy"] = harness.FreeAddr(t)
+	n.Listen["submission"] = freeport.Addr(t)
+	n.Listen["proxy"] = freeport.Addr(t)
 	n.Flags = []string{"--listen", n.ListenFlag(), "--housekeeping", "100ms"}
 	t.Cleanup(n.Stop)
 	return harness.Office{Node: n}

@@ -20,6 +20,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/s3test"
 	"trivet/test/internal/harness"
 )
@@ -104,7 +105,7 @@ func plantSecrets(t *testing.T, keyFile string) *planted {
 	n := &harness.Node{T: t, Data: t.TempDir(), Listen: harness.UsualListeners(t), KeyFile: keyFile}
 	p := &planted{harness.Office{Node: n}, t.TempDir(), map[string]string{"the node's key": "PRIVATE KEY"}}
 	for _, name := range []string{"submission", "sql", "proxy", "cluster"} {
-		n.Listen[name] = harness.FreeAddr(t)
+		n.Listen[name] = freeport.Addr(t)
 	}
 	n.Env = []string{"TMPDIR=" + p.temporary, "SQLITE_TMPDIR=" + p.temporary}
 	n.Flags = []string{"--egress-allow", "127.0.0.1", "--log-snapshot", "4MiB", "--sql-idle-time", "10m"}
@@ -131,7 +132,7 @@ func (p *planted) plantMail() {
 	}
 	p.Must(p.Inbound(harness.Stranger, secretOwner, message(p.mark("a subject"), "Hello\r\n")))
 	p.Must(p.Inbound(harness.Stranger, secretOwner, message("large", noise(p.mark("a large body"), 140<<10))))
-	p.Command(p.mark("a smarthost's password"), "route", "set", "*", harness.FreeAddr(p.T), "--user", "u", "--password-stdin")
+	p.Command(p.mark("a smarthost's password"), "route", "set", "*", freeport.Addr(p.T), "--user", "u", "--password-stdin")
 	p.Mail(secretOwner, p.mark("a queued message"), "far@away.example")
 	var mbox strings.Builder
 	for i := range 250 { // enough for a segment of the search index
@@ -174,7 +175,7 @@ func (p *planted) plantWeb() {
 	p.Run("proxy on")
 	proxy := &url.URL{Scheme: "http", Host: p.At("proxy"), User: url.UserPassword(secretOwner, password)}
 	client := http.Client{Timeout: harness.Patience, Transport: &http.Transport{Proxy: http.ProxyURL(proxy)}}
-	request, err := http.NewRequest(p.mark("the proxy's log"), "http://"+harness.FreeAddr(p.T), nil)
+	request, err := http.NewRequest(p.mark("the proxy's log"), "http://"+freeport.Addr(p.T), nil)
 	p.Must(err)
 	p.Visitor("").Read(client.Do(request))
 	p.Until("proxy log", p.marks["the proxy's log"])

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"trivet/internal/protocol/mailconn/conntest"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -49,7 +50,7 @@ func TestPortsAreHandedOver(t *testing.T) {
 	t.Parallel()
 	socket, stored := startSocketStore(t)
 	n, _ := harness.NewAccessNode(t, "NOTIFY_SOCKET="+socket)
-	n.Listen["sql"] = harness.FreeAddr(t)
+	n.Listen["sql"] = freeport.Addr(t)
 	n.Run("listen sql " + n.At("sql")) // a port that opens later is handed over too
 	n.Stop()
 	n.Wait("done handing over", func() bool { return len(stored) == len(n.Listen) })

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -56,7 +57,7 @@ func TestLock(t *testing.T) {
 		"forward add $address thief@other.example --keep", "alias add sales@" + domain + " $address",
 		"calendar add $address Work", "calendar share $address Work admin@" + domain + " read",
 		"database create own --owner $address", "database grant own admin@" + domain + " read",
-		"route set other.example 127.0.0.1:" + harness.Port(harness.FreeAddr(t)),
+		"route set other.example 127.0.0.1:" + harness.Port(freeport.Addr(t)),
 	} {
 		v.run(line)
 	}

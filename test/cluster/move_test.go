@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -69,7 +70,7 @@ func TestMoveByTheManual(t *testing.T) {
 // newMember returns a machine for a node of a cluster.
 func newMember(t *testing.T) harness.Office {
 	n := beside(t)
-	n.Listen["cluster"] = harness.FreeAddr(t)
+	n.Listen["cluster"] = freeport.Addr(t)
 	n.Flags = nil
 	return n
 }
@@ -103,7 +104,7 @@ func TestReplaceAndRemoveByTheManual(t *testing.T) {
 	// mx3 moves to another port, and keeps its cluster-address.
 	mx3.Stop()
 	former := mx3.Listen["cluster"]
-	mx3.Listen["cluster"] = harness.FreeAddr(t)
+	mx3.Listen["cluster"] = freeport.Addr(t)
 	mx3.Flags = []string{"--listen", mx3.ListenFlag(), "--cluster-address", former}
 	mx3.Launch()
 	mx3.Wait("naming its address", func() bool { return strings.Contains(doctor(mx3), "its cluster-address "+former) })
@@ -130,7 +131,7 @@ func newShop(t *testing.T, n *harness.Node) *shop {
 	}))
 	t.Cleanup(receiver.Close)
 
-	s.Run("route set * " + harness.FreeAddr(t) + " --tls none")
+	s.Run("route set * " + freeport.Addr(t) + " --tls none")
 	for _, name := range []string{"ann", "eve"} {
 		address := name + "@" + domain
 		s.Run("database create " + name + " --dialect postgresql --owner " + address)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -25,7 +26,7 @@ func TestNodesWithNewAddresses(t *testing.T) {
 		{"a file", func() {
 			var addresses []string
 			for _, n := range c.Nodes {
-				n.Listen["cluster"] = harness.FreeAddr(t)
+				n.Listen["cluster"] = freeport.Addr(t)
 				addresses = append(addresses, n.Listen["cluster"])
 			}
 			for _, n := range c.Nodes {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -50,7 +51,7 @@ func TestRootWorksAsTheOwner(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := &harness.Node{T: t, Data: serviceDir(t), Listen: harness.UsualListeners(t)}
-	n.Listen["cluster"] = harness.FreeAddr(t)
+	n.Listen["cluster"] = freeport.Addr(t)
 	do := func(n *harness.Node, args ...string) []byte {
 		t.Helper()
 		out := n.Command(password, args...)
@@ -78,7 +79,7 @@ func TestRootWorksAsTheOwner(t *testing.T) {
 
 	invitation := strings.Fields(jsonField(t, do(n, "cluster", "invite"), "command"))
 	do(&harness.Node{T: t, Data: serviceDir(t)}, "cluster", "join", invitation[3],
-		"--listen", "cluster="+harness.FreeAddr(t))
+		"--listen", "cluster="+freeport.Addr(t))
 
 	stray := filepath.Join(n.Data, "local", "stray")
 	if err := os.Mkdir(stray, 0o700); err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/seeds"
 	"trivet/test/internal/harness"
 	"trivet/test/powercut"
@@ -31,7 +32,7 @@ func cutPower(t *testing.T, encrypted bool) {
 		Data:      func(int) string { return filepath.Join(disk.Dir, "data") },
 		Encrypted: func(int) bool { return encrypted },
 		Users:     true,
-		Flags: []string{"--delivery-port", harness.Port(harness.FreeAddr(t)), "--submission-messages", "0",
+		Flags: []string{"--delivery-port", harness.Port(freeport.Addr(t)), "--submission-messages", "0",
 			"--submission-recipients", "0", "--log-keep", "128KiB",
 			"--log-snapshot", "128KiB", "--pack-size", "1MiB", "--housekeeping", "1s"},
 	}, harness.AccountsOfTrial...)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -67,7 +68,7 @@ func prometheusPanels(t *testing.T) (queries []string) {
 func startPrometheus(t *testing.T, n *harness.Node) (finds func(query string) func() bool) {
 	need.Program(t, "prometheus")
 	rules, _ := filepath.Abs("../../cmd/trivet/dist/prometheus-rules.yml")
-	config, address := filepath.Join(t.TempDir(), "prometheus.yml"), harness.FreeAddr(t)
+	config, address := filepath.Join(t.TempDir(), "prometheus.yml"), freeport.Addr(t)
 	server := need.CommandContext(t.Context(), t, "prometheus", "--config.file", config,
 		"--storage.tsdb.path", t.TempDir(), "--web.listen-address", address)
 	err := os.WriteFile(config, fmt.Appendf(nil, prometheusConfig, rules, n.At("http")), 0o600)

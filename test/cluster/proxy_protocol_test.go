@@ -15,6 +15,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/freeport"
 	"trivet/node/config"
 	"trivet/test/internal/harness"
 )
@@ -77,16 +78,16 @@ func TestProxyProtocol(t *testing.T) {
 	w.Record(`_dmarc.elsewhere.example. 60 IN TXT "v=DMARC1; p=reject"`)
 	n := harness.Office{Node: harness.SetUp(t, t.TempDir())}
 	for _, name := range config.ListenNames {
-		n.Listen[name] = harness.FreeAddr(t)
+		n.Listen[name] = freeport.Addr(t)
 	}
 	delete(n.Listen, config.ListenCluster)
 	delete(n.Listen, config.ListenSQL)
 	n.Flags = []string{"--listen", n.ListenFlag(), "--resolver", w.DNS, "--greeting-delay=0s", "--proxy-protocol=127.0.0.2"}
 	n.Start()
 	t.Cleanup(n.Stop)
-	n.Listen[config.ListenSQL] = harness.FreeAddr(t)
+	n.Listen[config.ListenSQL] = freeport.Addr(t)
 	n.Run("listen sql " + n.At(config.ListenSQL))
-	n.Run("route set * " + harness.FreeAddr(t) + " --tls none")
+	n.Run("route set * " + freeport.Addr(t) + " --tls none")
 	n.Run("ban add " + banned)
 	n.Run("device add 127.0.0.2/31 admin@" + domain)
 	n.Run("device add " + printer + " admin@" + domain)

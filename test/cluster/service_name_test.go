@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -25,7 +26,7 @@ func TestClientsGetTheServiceName(t *testing.T) {
 	t.Parallel()
 	n := harness.Office{Node: &harness.Node{T: t, Data: t.TempDir(), Listen: harness.UsualListeners(t)}}
 	for _, name := range []string{"https", "imaps", "submissions"} {
-		n.Listen[name] = harness.FreeAddr(t)
+		n.Listen[name] = freeport.Addr(t)
 	}
 	const admin = "admin@" + domain
 	setup := "setup " + admin + " --password-stdin --hostname mx1." + domain + " --listen " + n.ListenFlag()

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
@@ -100,12 +101,12 @@ func newDeployment(t *testing.T, size int, random *rand.Rand) *deployment {
 	for range size {
 		n := &harness.Node{T: t, Listen: harness.UsualListeners(t)}
 		if size > 1 {
-			n.Listen["cluster"] = harness.FreeAddr(t)
+			n.Listen["cluster"] = freeport.Addr(t)
 		}
 		s.machines = append(s.machines, &machine{Office: harness.Office{Node: n}, clock: filepath.Join(t.TempDir(), "clock")})
 	}
 
-	s.authority = harness.NewAuthority(t, s.zone, s.machines[0].At("http"), harness.FreeAddr(t))
+	s.authority = harness.NewAuthority(t, s.zone, s.machines[0].At("http"), freeport.Addr(t))
 	roots := harness.SiteFiles{"receiver.pem": pemOf("CERTIFICATE", receiver.Certificate().Raw)}.Folder(t)
 	for _, m := range s.machines {
 		m.Env = []string{"SSL_CERT_FILE=" + s.authority.Issued, "SSL_CERT_DIR=" + roots, "TRIVET_CLOCK_FILE=" + m.clock}

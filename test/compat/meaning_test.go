@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -120,7 +121,7 @@ func inSessions(t *testing.T, n *harness.Node, programs []program, do func(*sess
 // meaningNode prepares a node that sends no mail out.
 func meaningNode(t *testing.T, binary string) *harness.Node {
 	n := &harness.Node{T: t, Binary: binary, Data: t.TempDir(), Listen: harness.UsualListeners(t)}
-	n.Listen["sql"] = harness.FreeAddr(t)
+	n.Listen["sql"] = freeport.Addr(t)
 	n.Flags = append([]string{"--queue-connections", "0", "--listen", n.ListenFlag()}, harness.AllowLoopback...)
 	return n
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -19,7 +20,7 @@ type release struct {
 	// stored is when the state was stored. Its nodes run by that clock, so that nothing expires.
 	stored time.Time
 	// port is the first of the three ports on which the stored cluster's nodes listen.
-	// harness.FreeAddr avoids those from 21870 to 21999.
+	// freeport.Addr avoids those from 21870 to 21999.
 	port int
 	// backups is where the stored state has its nodes put their scheduled backups.
 	backups string
@@ -117,7 +118,7 @@ func TestReleasedInterface(t *testing.T) {
 				}[line]
 			}
 		})
-		p.vars["sink"], p.vars["closed"] = fmt.Sprintf("127.0.0.%d:%s", w.Last, w.Port), harness.FreeAddr(t)
+		p.vars["sink"], p.vars["closed"] = fmt.Sprintf("127.0.0.%d:%s", w.Last, w.Port), freeport.Addr(t)
 		p.node.Stop()
 		p.node.Flags = append(p.node.Flags, "--queue-connections", "5")
 		p.node.Start()
@@ -238,7 +239,7 @@ func (r release) newProbe(t *testing.T, dir, data string, listen ...string) *pro
 	n := &harness.Node{T: t, Data: filepath.Join(dir, data), Listen: map[string]string{},
 		Env: []string{"TRIVET_CLOCK_FILE=" + clock}}
 	for name := range strings.FieldsSeq("smtp submission submissions imap imaps http https sql " + r.listeners) {
-		n.Listen[name] = harness.FreeAddr(t)
+		n.Listen[name] = freeport.Addr(t)
 	}
 	n.Flags = append([]string{"--queue-connections", "0",
 		"--listen", strings.Join(append(listen, n.ListenFlag()), ",")}, r.flags...)

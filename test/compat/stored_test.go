@@ -15,6 +15,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -42,8 +43,8 @@ func TestStoredState(t *testing.T) {
 
 func openStored(t *testing.T, level int) {
 	n := &harness.Node{T: t, Data: filepath.Join(t.TempDir(), "data"), Listen: harness.UsualListeners(t)}
-	n.Listen["https"] = harness.FreeAddr(t)
-	n.Listen["sql"] = harness.FreeAddr(t)
+	n.Listen["https"] = freeport.Addr(t)
+	n.Listen["sql"] = freeport.Addr(t)
 	unpack(t, fmt.Sprintf(storedState, level), n.Data)
 	n.Flags = []string{"--listen", n.ListenFlag()}
 	n.Start()

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -154,7 +155,7 @@ func TestBans(t *testing.T) {
 	for i, n := range c.Nodes {
 		n.Stop()
 		for _, name := range []string{"smtp", "imaps", "submissions", "pop3", "pop3s", "sieve"} {
-			n.Listen[name] = p.address(1) + ":" + harness.Port(harness.FreeAddr(t))
+			n.Listen[name] = p.address(1) + ":" + harness.Port(freeport.Addr(t))
 		}
 		n.Flags = append(slices.Clone(n.Flags), "--listen", n.ListenFlag())
 		n.Start()

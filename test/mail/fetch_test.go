@@ -19,6 +19,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"trivet/internal/auth/remoteauth"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/browser"
 	"trivet/test/internal/harness"
@@ -39,7 +40,7 @@ type otherProvider struct {
 func newOtherProvider(t *testing.T, mechanism string) *otherProvider {
 	need.Program(t, "dovecot")
 	need.Root(t)
-	p := &otherProvider{t: t, tls: harness.FreeAddr(t)}
+	p := &otherProvider{t: t, tls: freeport.Addr(t)}
 	idp, web := httptest.NewServer(p), httptest.NewTLSServer(nil) // the latter for its certificate
 	t.Cleanup(idp.Close)
 	web.Close()

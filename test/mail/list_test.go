@@ -9,6 +9,7 @@ import (
 
 	msgauth "github.com/emersion/go-msgauth/dkim"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -24,7 +25,7 @@ func TestListWithMembersElsewhere(t *testing.T) {
 	w.Record(`_dmarc.strict.example. 60 IN TXT "v=DMARC1; p=reject"`)
 	const admin, team = "admin@lists.example", "team@lists.example"
 	n := &harness.Node{T: t, Data: t.TempDir(), Flags: w.Flags("lists.example"), Listen: map[string]string{
-		"smtp": w.Address("lists.example"), "imap": harness.FreeAddr(t), "http": harness.FreeAddr(t), "https": harness.FreeAddr(t)}}
+		"smtp": w.Address("lists.example"), "imap": freeport.Addr(t), "http": freeport.Addr(t), "https": freeport.Addr(t)}}
 	n.Command(password, "setup", admin, "--password-stdin", "--listen", n.ListenFlag())
 	n.Start()
 	t.Cleanup(n.Stop)

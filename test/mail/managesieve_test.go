@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"trivet/internal/protocol/mailconn/conntest"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -81,7 +82,7 @@ func startRoundcube(t *testing.T, n *harness.Node) *roundcube {
 		$config['managesieve_vacation'] = 1;`, c.Home, n.At("imap"), n.At("sieve")))
 	c.Run("cp", "/etc/roundcube/defaults.inc.php", ".")
 	jar, _ := cookiejar.New(nil) // never fails
-	r := &roundcube{t: t, address: harness.FreeAddr(t), browser: http.Client{Jar: jar, Timeout: patience}}
+	r := &roundcube{t: t, address: freeport.Addr(t), browser: http.Client{Jar: jar, Timeout: patience}}
 	php := c.Start("env", "ROUNDCUBE_CONFIG_DIR="+c.Home, "php", "-S", r.address,
 		"-t", "/var/lib/roundcube/public_html")
 	php.Until("listening", func() bool { return harness.Answers(r.address) })

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -84,7 +85,7 @@ func TestMoveInOneByOne(t *testing.T) {
 func newFirm(t *testing.T) *firm {
 	need.Root(t)
 	need.Program(t, "postfix")
-	f := &firm{t: t, oldSMTP: harness.FreeAddr(t), maildirs: t.TempDir(), sent: map[string][]string{}}
+	f := &firm{t: t, oldSMTP: freeport.Addr(t), maildirs: t.TempDir(), sent: map[string][]string{}}
 	f.node = harness.NewWorld(t).Appliance(firmDomain)
 	f.node.Command("", "spam", "policy", firmDomain, "--filter", "off")
 

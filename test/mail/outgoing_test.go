@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -28,7 +29,7 @@ func TestAdministratorsDay(t *testing.T) {
 			strings.Contains(err.Error(), "unexpected argument") {
 			t.Errorf("serve --monitor off: %v", err)
 		}
-		n.Command("", "route", "set", "--sender", "off", "inside.example", harness.FreeAddr(t), "--tls",
+		n.Command("", "route", "set", "--sender", "off", "inside.example", freeport.Addr(t), "--tls",
 			"none")
 		n.Command("", "--json", "on", "route", "remove", "--sender", "off", "inside.example")
 	})
@@ -171,7 +172,7 @@ func smarthostIsKnown(t *testing.T, w *harness.World, n *harness.Node) {
 	if status := finding(check, policy); status != "ok" {
 		t.Errorf("a policy with the smarthost is %s", status)
 	}
-	if status := finding([]string{"doctor", "--no-blocklists", "--ntp", harness.FreeAddr(t)},
+	if status := finding([]string{"doctor", "--no-blocklists", "--ntp", freeport.Addr(t)},
 		"outbound port 25"); status != "ok" {
 		t.Errorf("port 25 is %s", status)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"trivet/internal/protocol/mailconn/conntest"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -118,7 +119,7 @@ func TestPOP3BesideDovecot(t *testing.T) {
 	need.Root(t)
 	need.Program(t, "/usr/lib/dovecot/pop3")
 	n, _ := harness.NewAccessNode(t)
-	address := harness.FreeAddr(t)
+	address := freeport.Addr(t)
 	imap, _ := harness.RunDovecot(t, "protocols = imap pop3", "service pop3-login {", "chroot =",
 		"inet_listener pop3 {", "port = "+harness.Port(address), "}", "}")
 	theirIMAP := func() *harness.RawIMAP {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/internal/testkit/seeds"
 	"trivet/test/internal/harness"
@@ -243,7 +244,7 @@ func startPostfix(t *testing.T) *comparedServer {
 	for step := range strings.FieldsSeq("helo starttls mail rcpt data_init data_done rset quit") {
 		settings += fmt.Sprintf("smtp_%s_timeout = %v\n", step, stepTimeout)
 	}
-	address := harness.FreeAddr(t)
+	address := freeport.Addr(t)
 	p := harness.RunPostfix(t, address, comparedDomain, settings, "")
 
 	report := func(accepted int) (map[string]string, bool) {

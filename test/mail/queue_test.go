@@ -13,6 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -125,7 +126,7 @@ func TestAnotherNodeTakesOver(t *testing.T) {
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{Flags: append(w.Flags("one.example"), "--queue-lease", "10s")}, "ann")
 	first := c.Nodes[0]
 	first.Stop()
-	first.Listen["submission"] = harness.FreeAddr(t)
+	first.Listen["submission"] = freeport.Addr(t)
 	first.Flags = append(slices.Clone(first.Flags), "--listen", first.ListenFlag())
 	first.Start()
 	c.Settle()

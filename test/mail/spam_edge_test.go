@@ -20,6 +20,7 @@ import (
 	"github.com/emersion/go-imap/v2"
 
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/browser"
 	"trivet/test/internal/harness"
@@ -456,7 +457,7 @@ func TestClamd(t *testing.T) {
 	socket := newClamd(t)
 	n, _ := newSenderNode(t)
 	n.Stop()
-	n.Listen["submission"] = harness.FreeAddr(t)
+	n.Listen["submission"] = freeport.Addr(t)
 	n.Flags = append(n.Flags, "--listen", n.ListenFlag())
 	n.Start()
 
@@ -540,7 +541,7 @@ func TestRspamd(t *testing.T) {
 	n, z := newSenderNode(t)
 	dir := t.TempDir()
 	os.Chmod(dir, 0o755)
-	at := harness.FreeAddr(t)
+	at := freeport.Addr(t)
 	// Nothing of Debian's configuration; of its list of top-level domains, which takes a minute to compile, one.
 	config := fmt.Sprintf(`options { pidfile = "%[1]s/pid"; tempdir = "%[1]s"; url_tld = "%[1]s/domains"; dns { nameserver = ["%[3]s"]; timeout = 1s; } filters = "regexp"; }
 logging { type = "console"; level = "warning"; }
@@ -575,7 +576,7 @@ lua = "%[1]s/force.lua";
 	}
 	checkRspamdActions(t, n)
 
-	n.Command("", "spam", "settings", "--rspamd", "http://"+harness.FreeAddr(t))
+	n.Command("", "spam", "settings", "--rspamd", "http://"+freeport.Addr(t))
 	if out := swaks(n, "a@here.example", spamLetter("a@here.example", "later", "", "Hello.")); !strings.Contains(out, "250 2.0.0") {
 		t.Errorf("without rspamd:\n%s", out)
 	}

@@ -10,6 +10,7 @@ import (
 
 	msgauth "github.com/emersion/go-msgauth/dkim"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/storage/message"
 	"trivet/test/internal/harness"
@@ -19,8 +20,8 @@ import (
 // and a file with the certificate it shows.
 func newSubmissionNode(t *testing.T, accounts ...string) (n *harness.Node, trust string) {
 	t.Helper()
-	n = &harness.Node{T: t, Data: t.TempDir(), Flags: []string{"--resolver", "off"}, Listen: map[string]string{"smtp": harness.FreeAddr(t), "imap": harness.FreeAddr(t),
-		"http": harness.FreeAddr(t), "submission": harness.FreeAddr(t), "submissions": harness.FreeAddr(t)}}
+	n = &harness.Node{T: t, Data: t.TempDir(), Flags: []string{"--resolver", "off"}, Listen: map[string]string{"smtp": freeport.Addr(t), "imap": freeport.Addr(t),
+		"http": freeport.Addr(t), "submission": freeport.Addr(t), "submissions": freeport.Addr(t)}}
 	n.Command(password, "setup", "admin@"+domain, "--password-stdin", "--hostname", "mail."+domain, "--listen", n.ListenFlag())
 	n.Start()
 	t.Cleanup(n.Stop)

@@ -14,6 +14,7 @@ import (
 
 	msgauth "github.com/emersion/go-msgauth/dkim"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -285,7 +286,7 @@ func outboxOfRestoredServer(d harness.MailDB) {
 	dir := d.T.TempDir()
 	d.Command("", "backup", filepath.Join(dir, "backup"))
 	n := &harness.Node{T: d.T, Data: filepath.Join(dir, "data"), Flags: d.Flags, Listen: harness.UsualListeners(d.T)}
-	n.Listen["sql"] = harness.FreeAddr(d.T)
+	n.Listen["sql"] = freeport.Addr(d.T)
 	n.Command("", "restore", filepath.Join(dir, "backup"), "--listen", n.ListenFlag())
 	n.Start()
 	d.T.Cleanup(n.Stop)

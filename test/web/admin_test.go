@@ -10,6 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/browser"
 	"trivet/test/internal/harness"
 )
@@ -68,11 +69,11 @@ func TestBrowserAdministration(t *testing.T) {
 // Mail that cannot be sent is found in the queue, held, tried and dropped, with script and without; its trace tells of that.
 func TestBrowserQueue(t *testing.T) {
 	t.Parallel()
-	n := &harness.Node{T: t, Data: t.TempDir(), Flags: []string{"--resolver", "off"}, Listen: map[string]string{"smtp": harness.FreeAddr(t), "imap": harness.FreeAddr(t), "http": harness.FreeAddr(t), "submission": harness.FreeAddr(t), "https": harness.FreeAddr(t)}}
+	n := &harness.Node{T: t, Data: t.TempDir(), Flags: []string{"--resolver", "off"}, Listen: map[string]string{"smtp": freeport.Addr(t), "imap": freeport.Addr(t), "http": freeport.Addr(t), "submission": freeport.Addr(t), "https": freeport.Addr(t)}}
 	n.Command(password, "setup", "admin@"+domain, "--password-stdin", "--listen", n.ListenFlag())
 	n.Start()
 	t.Cleanup(n.Stop)
-	n.Command("", "route", "set", "*", harness.FreeAddr(t), "--tls", "none") // nobody listens there
+	n.Command("", "route", "set", "*", freeport.Addr(t), "--tls", "none") // nobody listens there
 	tool := harness.Client{T: t, Home: t.TempDir()}
 	for _, to := range []string{"one@example.com", "two@example.com", "three@example.net"} {
 		tool.Run("swaks", "--server", n.At("submission"), "--auth", "PLAIN", "--auth-user", "admin@"+domain, "--auth-password", password, "--from", "admin@"+domain, "--to", to)
@@ -120,7 +121,7 @@ func TestBrowserCluster(t *testing.T) {
 		b.Send("invite", "trivet cluster join")
 		command := strings.Fields(says(b, "tv-copy pre"))
 		n := &harness.Node{T: t, Data: filepath.Join(t.TempDir(), "data"), Flags: first.Flags,
-			Listen: map[string]string{"smtp": harness.FreeAddr(t), "imap": harness.FreeAddr(t), "http": harness.FreeAddr(t), "https": harness.FreeAddr(t), "cluster": harness.FreeAddr(t)}}
+			Listen: map[string]string{"smtp": freeport.Addr(t), "imap": freeport.Addr(t), "http": freeport.Addr(t), "https": freeport.Addr(t), "cluster": freeport.Addr(t)}}
 		out, err := exec.Command(harness.Binary, append(command[1:], "--data", n.Data, "--listen", n.ListenFlag(), "--json")...).CombinedOutput()
 		var joined struct{ Node string }
 		if err != nil || json.Unmarshal(out, &joined) != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/browser"
 	"trivet/test/internal/harness"
 )
@@ -35,7 +36,7 @@ func newAgenda(t *testing.T) agenda {
 	w := harness.NewWorld(t)
 	n := &harness.Node{T: t, Data: t.TempDir(), Listen: harness.UsualListeners(t),
 		Flags: append(w.Flags(domain), "--egress-allow", "127.0.0.1")}
-	n.Listen["https"] = harness.FreeAddr(t)
+	n.Listen["https"] = freeport.Addr(t)
 	n.Command(password, "setup", "ann@"+domain, "--password-stdin", "--listen", n.ListenFlag())
 	n.Start()
 	t.Cleanup(n.Stop)

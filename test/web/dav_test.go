@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -38,7 +39,7 @@ func TestDAV(t *testing.T) {
 	n := &harness.Node{T: t, Data: t.TempDir(), Listen: harness.UsualListeners(t),
 		Flags: append(w.Flags(domain), "--egress-allow", "127.0.0.1"),
 		Env:   []string{"TRIVET_CLOCK_FILE=" + filepath.Join(dir, "clock")}}
-	n.Listen["https"] = harness.FreeAddr(t)
+	n.Listen["https"] = freeport.Addr(t)
 	n.Command(password, "setup", "admin@"+domain, "--password-stdin", "--listen", n.ListenFlag())
 	n.Start()
 	defer n.Stop()

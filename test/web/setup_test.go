@@ -11,6 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/browser"
 	"trivet/test/internal/harness"
 )
@@ -18,7 +19,7 @@ import (
 // firstRun sets a node up and starts it. The link to its first run is for this machine.
 func firstRun(t *testing.T, flags ...string) (n *harness.Node, begin string) {
 	t.Helper()
-	n = &harness.Node{T: t, Data: t.TempDir(), Flags: flags, Listen: map[string]string{"smtp": harness.FreeAddr(t), "imap": harness.FreeAddr(t), "http": harness.FreeAddr(t), "https": harness.FreeAddr(t)}}
+	n = &harness.Node{T: t, Data: t.TempDir(), Flags: flags, Listen: map[string]string{"smtp": freeport.Addr(t), "imap": freeport.Addr(t), "http": freeport.Addr(t), "https": freeport.Addr(t)}}
 	var made struct {
 		URL      string `json:"url"`
 		LocalURL string `json:"local_url"`

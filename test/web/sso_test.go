@@ -20,6 +20,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/oauth2"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/browser"
 	"trivet/test/internal/harness"
@@ -56,7 +57,7 @@ func TestSSOWithSlapd(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "slapd")
 	n := harness.NewOffice(t, "local@a.example", "bob@b.example")
-	dir, plain, secure := t.TempDir(), harness.FreeAddr(t), harness.FreeAddr(t)
+	dir, plain, secure := t.TempDir(), freeport.Addr(t), freeport.Addr(t)
 	harness.Client{T: t, Home: dir}.Run("openssl", strings.Fields("req -x509 -newkey ed25519 -nodes -keyout key "+
 		"-out cert -subj /CN=ldap -addext subjectAltName=IP:"+strings.Split(plain, ":")[0])...)
 	conf := filepath.Join(dir, "conf")
@@ -171,7 +172,7 @@ func browserOn(n harness.Office, t *testing.T) *browser.Browser {
 func TestSSOWithOpenIDProvider(t *testing.T) {
 	t.Parallel()
 	modules := harness.NPMPackage(t, "oidc-provider@8.8.1")
-	n, at := harness.NewOffice(t, "local@a.example", "bob@b.example"), harness.Port(harness.FreeAddr(t))
+	n, at := harness.NewOffice(t, "local@a.example", "bob@b.example"), harness.Port(freeport.Addr(t))
 	beside(n, "127.0.0.1:"+at, "node", "testdata/oidc_provider.mjs", modules, at,
 		n.URL("/login/sso/a.example"))
 	issuer, admin := "http://localhost:"+at, n.Visitor("admin@"+domain)
@@ -420,7 +421,7 @@ staticPasswords:
 func TestSSOWithDex(t *testing.T) {
 	t.Parallel()
 	need.Variable(t, "TRIVET_DEX", "make dex DEX=FILE")
-	n, at, conf := harness.NewOffice(t, "bob@b.example"), harness.FreeAddr(t), filepath.Join(t.TempDir(), "conf")
+	n, at, conf := harness.NewOffice(t, "bob@b.example"), freeport.Addr(t), filepath.Join(t.TempDir(), "conf")
 	hash, err := bcrypt.GenerateFromPassword([]byte("at-dex"), bcrypt.DefaultCost)
 	n.Must(err)
 	n.Must(os.WriteFile(conf,

@@ -4,7 +4,6 @@ package knot
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 )
 
@@ -60,7 +60,7 @@ type Server struct {
 // and the given lines of a zone file.
 func Start(t *testing.T, zones map[string][]string) *Server {
 	t.Helper()
-	return StartAt(t, freeAddress(t), zones)
+	return StartAt(t, freeport.Addr(t), zones)
 }
 
 // StartAt is like [Start] at a given IP:PORT, for a test that has its own network.
@@ -88,22 +88,6 @@ func StartAt(t *testing.T, address string, zones map[string][]string) *Server {
 		})
 	}
 	return s
-}
-
-// freeAddress returns an address on loopback that is free for TCP and UDP.
-func freeAddress(t *testing.T) string {
-	for {
-		stream, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		packets, err := net.ListenPacket("udp", stream.Addr().String())
-		stream.Close()
-		if err == nil {
-			packets.Close()
-			return stream.Addr().String()
-		}
-	}
 }
 
 func (s *Server) write(path, text string) {

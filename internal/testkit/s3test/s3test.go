@@ -20,6 +20,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 )
 
@@ -87,12 +88,7 @@ func start(t testing.TB, options ...string) *Server {
 
 // run starts versitygw with the arguments of its file backend, and returns its address.
 func run(t testing.TB, backend []string) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := l.Addr().String()
-	l.Close()
+	address := freeport.Addr(t)
 	cmd := need.Command(t, "versitygw", append([]string{"--port", address, "--access", Key, "--secret", Secret,
 		"--region", Region, "posix"}, backend...)...)
 	if err := cmd.Start(); err != nil {

@@ -21,6 +21,8 @@ import (
 	"github.com/letsencrypt/pebble/v2/va"
 	"github.com/letsencrypt/pebble/v2/wfe"
 	"github.com/miekg/dns"
+
+	"trivet/internal/testkit/freeport"
 )
 
 // NewACMENode is a node whose DNS is a zone of the test, and an authority that finds it.
@@ -40,7 +42,7 @@ type Zone struct {
 
 func NewZone(t *testing.T, records ...string) *Zone {
 	t.Helper()
-	return NewZoneAt(t, FreeAddr(t), records...)
+	return NewZoneAt(t, freeport.Addr(t), records...)
 }
 
 // NewZoneAt is like [NewZone] at a given IP:PORT, for a test that has its own network.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/raft"
 	"trivet/test/powercut"
 )
@@ -104,9 +105,9 @@ func (c *Cluster) Add(invite ...string) *Node {
 // newNode describes the node at place i.
 func (c *Cluster) newNode(i int) *Node {
 	n := &Node{T: c.T, Binary: c.Options.Binary, Quiet: c.Options.Quiet, Flags: c.Options.Flags,
-		Listen: map[string]string{"smtp": FreeAddr(c.T), "imap": FreeAddr(c.T), "http": FreeAddr(c.T), "cluster": FreeAddr(c.T)}}
+		Listen: map[string]string{"smtp": freeport.Addr(c.T), "imap": freeport.Addr(c.T), "http": freeport.Addr(c.T), "cluster": freeport.Addr(c.T)}}
 	if c.Options.Users {
-		n.Listen["submission"], n.Listen["submissions"] = FreeAddr(c.T), FreeAddr(c.T)
+		n.Listen["submission"], n.Listen["submissions"] = freeport.Addr(c.T), freeport.Addr(c.T)
 	}
 	n.Data = filepath.Join(c.T.TempDir(), "data")
 	if c.Options.Data != nil {
@@ -124,7 +125,7 @@ func (c *Cluster) newNode(i int) *Node {
 		}
 	}
 	for _, name := range c.Options.More {
-		n.Listen[name] = FreeAddr(c.T)
+		n.Listen[name] = freeport.Addr(c.T)
 	}
 	if c.Options.RoundTrip > 0 {
 		n.relay = Distant(c.T, n.Listen["cluster"], c.Options.RoundTrip)

@@ -6,6 +6,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"trivet/internal/testkit/freeport"
 )
 
 // Distant returns an address from which target is a round trip away, until the test ends.
@@ -15,7 +17,7 @@ func Distant(t testing.TB, target string, roundTrip time.Duration) string {
 		return target
 	}
 
-	l, err := net.Listen("tcp", FreeAddr(t))
+	l, err := net.Listen("tcp", freeport.Addr(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"trivet/internal/testkit/freeport"
 )
 
 var AllowLoopback = []string{"--egress-allow", "127.0.0.1"}
@@ -35,7 +37,7 @@ func (n *Node) FirstSource() string {
 
 func FetchingNode(t *testing.T) *Node {
 	n := SetUp(t, t.TempDir())
-	n.Flags, n.Listen["https"] = AllowLoopback, FreeAddr(t)
+	n.Flags, n.Listen["https"] = AllowLoopback, freeport.Addr(t)
 	n.Flags = append(n.Flags, "--listen", n.ListenFlag())
 	n.Start()
 	t.Cleanup(n.Stop)

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/internal/testkit/seeds"
 	"trivet/test/powercut"
@@ -46,7 +47,7 @@ func NewTormented(t *testing.T, long time.Duration) (c *Cluster, clocks []string
 		Encrypted: func(i int) bool { return i > 0 },
 		Users:     true,
 		More:      []string{"sql"},
-		Flags: []string{DefaultHeartbeat, "--quota-notice=off", "--delivery-port", Port(FreeAddr(t)), "--submission-messages", "0",
+		Flags: []string{DefaultHeartbeat, "--quota-notice=off", "--delivery-port", Port(freeport.Addr(t)), "--submission-messages", "0",
 			"--submission-recipients", "0", "--disk-reserve", "4MiB", "--log-keep", "4MiB",
 			"--log-snapshot", "4MiB", "--pack-size", "16MiB", "--housekeeping", "1s",
 			"--queue-lease", "10s"}, // a lease whose answer was lost must expire within the test

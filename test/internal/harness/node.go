@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"trivet/internal/feature/encryption"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 	"trivet/internal/testkit/s3test"
 )
@@ -84,7 +85,7 @@ func NewKeyFile(t testing.TB) string {
 }
 
 func UsualListeners(t testing.TB) map[string]string {
-	return map[string]string{"smtp": FreeAddr(t), "imap": FreeAddr(t), "http": FreeAddr(t)}
+	return map[string]string{"smtp": freeport.Addr(t), "imap": freeport.Addr(t), "http": freeport.Addr(t)}
 }
 
 // NewNode sets a node up, starts it and stops it at the end of the test.
@@ -414,7 +415,7 @@ func NewAccessNode(t *testing.T, env ...string) (n Office, trust string) {
 	n.Node = &Node{T: t, Data: t.TempDir(), Listen: UsualListeners(t), Env: env,
 		Flags: []string{"--resolver", "off"}}
 	for _, name := range []string{"pop3", "pop3s", "sieve"} {
-		n.Listen[name] = FreeAddr(t)
+		n.Listen[name] = freeport.Addr(t)
 	}
 	n.Command(Password, "setup", "admin@"+Domain, "--password-stdin", "--hostname", "mail."+Domain,
 		"--listen", n.ListenFlag())

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"trivet/internal/testkit/freeport"
 )
 
 // Office hosts a.example and b.example, and can send nothing on.
@@ -19,12 +21,12 @@ type Office struct{ *Node }
 
 func NewOffice(t *testing.T, addresses ...string) Office {
 	n := Office{SetUp(t, t.TempDir())}
-	n.Listen["submission"] = FreeAddr(t)
+	n.Listen["submission"] = freeport.Addr(t)
 	n.Flags = []string{"--listen", n.ListenFlag(), "--housekeeping", "100ms",
 		"--login-throttle=off"}
 	n.Start()
 	t.Cleanup(n.Stop)
-	n.Run("route set * " + FreeAddr(t) + " --tls none")
+	n.Run("route set * " + freeport.Addr(t) + " --tls none")
 	n.Run("domain add a.example")
 	n.Run("domain add b.example")
 	n.Command("address,password\n"+strings.Join(append(addresses, ""), ","+Password+"\n"),

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/freeport"
 )
 
 // MailShop is a node whose databases send to the mail server of far.example.
@@ -40,7 +41,7 @@ func NewMailShop(t *testing.T) MailShop {
 	})
 	w.Record(`_dmarc.far.example. 60 IN TXT "v=DMARC1; p=quarantine"`)
 	n := &Node{T: t, Data: t.TempDir(), Flags: w.Flags(Domain), Listen: map[string]string{"smtp": w.Address(Domain),
-		"submissions": FreeAddr(t), "imap": FreeAddr(t), "http": FreeAddr(t), "https": FreeAddr(t), "sql": FreeAddr(t)}}
+		"submissions": freeport.Addr(t), "imap": freeport.Addr(t), "http": freeport.Addr(t), "https": freeport.Addr(t), "sql": freeport.Addr(t)}}
 	n.Command(Password, "setup", "admin@"+Domain, "--password-stdin", "--listen", n.ListenFlag())
 	n.Start()
 	t.Cleanup(n.Stop)

@@ -12,6 +12,7 @@ import (
 
 	"trivet/internal/protocol/jmap/jmaptest"
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 )
 
@@ -23,7 +24,7 @@ func RunDovecot(t *testing.T, more ...string) (addr string, pid int) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	addr = FreeAddr(t)
+	addr = freeport.Addr(t)
 	conf := fmt.Sprintf(`base_dir = %[1]s/run
 state_dir = %[1]s/state
 log_path = %[1]s/log
@@ -96,7 +97,7 @@ service imap {
 
 // DAVRadicale starts another server, with files below ann's home.
 func DAVRadicale(t *testing.T, files map[string]string) (url string, server *Running) {
-	c, address := NewClient(t, "radicale"), FreeAddr(t)
+	c, address := NewClient(t, "radicale"), freeport.Addr(t)
 	for name, text := range files {
 		name = filepath.Join("collection-root", DAVAnn, name)
 		if err := os.MkdirAll(filepath.Join(c.Home, filepath.Dir(name)), 0o700); err != nil {
@@ -170,7 +171,7 @@ func CyrusJMAPPeer(t *testing.T) *JMAPPeer {
 			t.Fatalf("%s: %v\n%s", script, err, out)
 		}
 	}
-	imap, http := FreeAddr(t), FreeAddr(t)
+	imap, http := freeport.Addr(t), freeport.Addr(t)
 	run(cyrusSendmail, "cat >sendmail; chmod +x sendmail")
 	run(cyrusSettings, "cat >imapd.conf")
 	run(fmt.Sprintf(cyrusServices, imap, http), `cat >cyrus.conf
@@ -211,7 +212,7 @@ func CyrusJMAPPeer(t *testing.T) *JMAPPeer {
 
 // SiteCaddy starts Caddy on a folder, and returns its address and process id.
 func SiteCaddy(t *testing.T, n *Node, root, more string) (string, int) {
-	address := FreeAddr(t)
+	address := freeport.Addr(t)
 	cert, key := SiteCertificate(t, SiteHost)
 	dir := SiteFiles{"Caddyfile": fmt.Sprintf(`{
 		admin off

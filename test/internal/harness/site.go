@@ -18,6 +18,8 @@ import (
 	"testing"
 
 	"golang.org/x/net/websocket"
+
+	"trivet/internal/testkit/freeport"
 )
 
 const (
@@ -46,7 +48,7 @@ func (files SiteFiles) Folder(t testing.TB) string {
 func NewSiteNode(t testing.TB, flags ...string) *Node {
 	t.Helper()
 	n := &Node{T: t, Data: t.TempDir(), Flags: flags, Listen: UsualListeners(t)}
-	n.Listen["https"], n.Listen["proxy"], n.Listen["proxy-tls"] = FreeAddr(t), FreeAddr(t), FreeAddr(t)
+	n.Listen["https"], n.Listen["proxy"], n.Listen["proxy-tls"] = freeport.Addr(t), freeport.Addr(t), freeport.Addr(t)
 	n.Command(Password, "setup", "admin@"+Domain, "--password-stdin",
 		"--hostname", "mail."+Domain, "--listen", n.ListenFlag())
 	n.Start()

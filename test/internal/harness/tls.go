@@ -4,14 +4,16 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"trivet/internal/testkit/freeport"
 )
 
 // NewTLSNode is a node with the listeners that have TLS, and a file with the
 // certificate it shows.
 func NewTLSNode(t *testing.T, flags ...string) (n *Node, trust string) {
 	t.Helper()
-	n = &Node{T: t, Data: t.TempDir(), Flags: flags, Listen: map[string]string{"smtp": FreeAddr(t), "imap": FreeAddr(t), "http": FreeAddr(t),
-		"imaps": FreeAddr(t), "https": FreeAddr(t)}}
+	n = &Node{T: t, Data: t.TempDir(), Flags: flags, Listen: map[string]string{"smtp": freeport.Addr(t), "imap": freeport.Addr(t), "http": freeport.Addr(t),
+		"imaps": freeport.Addr(t), "https": freeport.Addr(t)}}
 	n.Command(Password, "setup", "admin@"+Domain, "--password-stdin", "--hostname", "mail."+Domain, "--listen", n.ListenFlag())
 	n.Start()
 	t.Cleanup(n.Stop)

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+
+	"trivet/internal/testkit/freeport"
 )
 
 // World is some mail systems that find each other by a DNS server of their own:
@@ -33,8 +35,8 @@ type World struct {
 // NewWorld starts a DNS server without records, until the test ends.
 func NewWorld(t testing.TB) *World {
 	t.Helper()
-	w := &World{T: t, Records: map[string][]dns.RR{}, Port: Port(FreeAddr(t)), Last: 10}
-	w.DNS = FreeAddr(t)
+	w := &World{T: t, Records: map[string][]dns.RR{}, Port: Port(freeport.Addr(t)), Last: 10}
+	w.DNS = freeport.Addr(t)
 	packets, err := net.ListenPacket("udp", w.DNS)
 	if err != nil {
 		t.Fatal(err)
@@ -141,7 +143,7 @@ func (w *World) Flags(domain string) []string {
 func (w *World) Appliance(domain string, accounts ...string) *Node {
 	w.T.Helper()
 	n := &Node{T: w.T, Data: w.T.TempDir(), Flags: w.Flags(domain),
-		Listen: map[string]string{"smtp": w.Address(domain), "submission": FreeAddr(w.T), "imap": FreeAddr(w.T), "http": FreeAddr(w.T)}}
+		Listen: map[string]string{"smtp": w.Address(domain), "submission": freeport.Addr(w.T), "imap": freeport.Addr(w.T), "http": freeport.Addr(w.T)}}
 	n.Command(Password, "setup", "admin@"+domain, "--password-stdin", "--listen", n.ListenFlag())
 	n.Start()
 	for _, a := range accounts {
