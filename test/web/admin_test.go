@@ -29,7 +29,7 @@ func TestBrowserAdministration(t *testing.T) {
 	b.Send("domain-add", "Added. Publish its DNS records now: second.example", "domain", "second.example")
 	b.Open("/admin/accounts")
 	b.Send("account-add", "Copy it now: it is not shown again.", "address", "dora@second.example")
-	if made := says(b, "pre.paste"); !n.IMAPOpens("dora@second.example", made) {
+	if made := b.TextOf("pre.paste"); !n.IMAPOpens("dora@second.example", made) {
 		t.Errorf("the password %q that was made up does not open IMAP", made)
 	}
 	b.Send("account-add", "already exists", "address", "dora@second.example", "password", password)
@@ -50,7 +50,7 @@ func TestBrowserAdministration(t *testing.T) {
 	})
 	b.Open("/admin/audit?operation=alias&subject=info")
 	b.Text("alias.add")
-	if text := says(b, "tbody"); strings.Contains(text, "alias.remove") || strings.Contains(text, "domain.add") {
+	if text := b.TextOf("tbody"); strings.Contains(text, "alias.remove") || strings.Contains(text, "domain.add") {
 		t.Errorf("the filter lets through %s", text)
 	}
 
@@ -119,7 +119,7 @@ func TestBrowserCluster(t *testing.T) {
 		t.Helper()
 		b.Open("/admin/cluster")
 		b.Send("invite", "trivet cluster join")
-		command := strings.Fields(says(b, "tv-copy pre"))
+		command := strings.Fields(b.TextOf("tv-copy pre"))
 		n := &harness.Node{T: t, Data: filepath.Join(t.TempDir(), "data"), Flags: first.Flags,
 			Listen: map[string]string{"smtp": freeport.Addr(t), "imap": freeport.Addr(t), "http": freeport.Addr(t), "https": freeport.Addr(t), "cluster": freeport.Addr(t)}}
 		out, err := exec.Command(harness.Binary, append(command[1:], "--data", n.Data, "--listen", n.ListenFlag(), "--json")...).CombinedOutput()

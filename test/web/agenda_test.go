@@ -425,7 +425,7 @@ func (a agenda) shareCalendars() {
 	a.click(".rows a")
 	a.click("[value=share]", "with", "bob@"+domain)
 	a.click("[value=publish]")
-	_, link, _ := strings.Cut(says(a.Browser, "#link"), a.node.At("http"))
+	_, link, _ := strings.Cut(a.TextOf("#link"), a.node.At("http"))
 	if got := davAt(a.node, "", "GET", link, ""); !strings.Contains(got.Body, "Dentist") {
 		a.T.Errorf("the link %q gives %d %s", link, got.Status, got.Body)
 	}

@@ -343,5 +343,5 @@ func (b inBrowser) offboard(name, successor, reply string) {
 
 func (b inBrowser) view(name string) string {
 	b.openAccount(name)
-	return says(b.Browser, ".board")
+	return b.TextOf(".board")
 }

@@ -58,7 +58,7 @@ func TestBrowserWizardMovesIn(t *testing.T) {
 	b.LogIn("admin@"+domain, password)
 	next("Add your colleagues")
 	b.Send("import-apply", "shown only now", "csv", "address,name\nann@"+domain+",Ann Smith")
-	if made := says(b, ".notice code"); !n.IMAPOpens("ann@"+domain, made) {
+	if made := b.TextOf(".notice code"); !n.IMAPOpens("ann@"+domain, made) {
 		t.Errorf("the password %q does not open IMAP", made)
 	}
 	b.Shots("move-colleagues")

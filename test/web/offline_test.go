@@ -53,7 +53,7 @@ func TestBrowserOffline(t *testing.T) {
 	b.Open("/account")
 	b.Text("not stored on this device")
 	b.Open("/mail")
-	b.Text("You are offline")
+	b.Text("You are offline") // the banner moves the list
 	b.Do("unfold", browser.Click(".unsent summary"))
 	b.Text("From the tunnel")
 	b.Shots("offline-unsent")

@@ -32,7 +32,7 @@ func stages() []stage {
 		{"@passkey", func(b *browser.Browser) { begin(b, "passkey") }},
 		{"@totp", func(b *browser.Browser) {
 			begin(b, "totp")
-			secret = strings.ReplaceAll(says(b, "#totp-secret"), " ", "")
+			secret = strings.ReplaceAll(b.TextOf("#totp-secret"), " ", "")
 		}},
 		{"@codes", func(b *browser.Browser) {
 			b.Do("the first code", chromedp.SetValue("[name=code]", harness.TOTPCode(b.T, secret, 0)), browser.Click("main button.primary"), chromedp.WaitVisible(".codes"))

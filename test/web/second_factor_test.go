@@ -13,16 +13,6 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// says is the text of an element.
-func says(b *browser.Browser, selector string) string {
-	b.T.Helper()
-	text, err := chromedp.Run(b.Ctx, chromedp.Text(selector))
-	if err != nil {
-		b.T.Fatalf("%s: %v", selector, err)
-	}
-	return strings.TrimSpace(text)
-}
-
 // turn does steps that lead to another page, and waits for that.
 func turn(b *browser.Browser, what string, steps ...chromedp.Action[chromedp.Void]) {
 	b.T.Helper()
@@ -56,10 +46,10 @@ func TestBrowserSecondFactor(t *testing.T) {
 	b.Do("begin", chromedp.SetValue("form[action$='totp/new'] [name=name]", "My phone"), chromedp.SetValue("form[action$='totp/new'] [name=current]", password),
 		browser.Click("form[action$='totp/new'] button"), chromedp.WaitVisible("#totp-secret"))
 	b.Shots("totp")
-	key := strings.ReplaceAll(says(b, "#totp-secret"), " ", "")
+	key := strings.ReplaceAll(b.TextOf("#totp-secret"), " ", "")
 	b.Do("the first code", chromedp.SetValue("[name=code]", harness.TOTPCode(t, key, -1)), browser.Click("main button.primary"), chromedp.WaitVisible(".codes"))
 	b.Shots("recovery-codes")
-	recovery := says(b, ".codes li:nth-child(4) code")
+	recovery := b.TextOf(".codes li:nth-child(4) code")
 	b.Do("on", browser.Click("main a.primary"))
 	b.Text("My phone")
 	b.Text("10 recovery codes are left")
@@ -72,7 +62,7 @@ func TestBrowserSecondFactor(t *testing.T) {
 	b.Do("an app password", chromedp.SetValue("#app-passwords [name=name]", "Laptop"), chromedp.SetValue("#app-passwords [name=current]", password),
 		browser.Click("#app-passwords form.stack button"), chromedp.WaitVisible(".secret"))
 	b.Shots("app-password")
-	if !n.IMAPOpens(admin, says(b, ".secret")) {
+	if !n.IMAPOpens(admin, b.TextOf(".secret")) {
 		t.Error("the app password does not open IMAP")
 	}
 
@@ -104,7 +94,7 @@ func TestBrowserSecondFactor(t *testing.T) {
 	b.Text("This code is wrong")
 	// The first lockout is a second and may be over before the next guess; each further one
 	// doubles.
-	for tries := 0; tries < 12 && !strings.Contains(says(b, "body"), "Too many"); tries++ {
+	for tries := 0; tries < 12 && !strings.Contains(b.TextOf("body"), "Too many"); tries++ {
 		show("000000")
 	}
 	b.Text("Too many failed logins")

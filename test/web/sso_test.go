@@ -236,7 +236,7 @@ func TestSSOWithOpenIDProvider(t *testing.T) {
 	// A second factor is asked for after the provider, and keeps its tokens out.
 	b.Open("/account/security")
 	turn(b, "enrol", browser.Click("form[action$='totp/new'] button"))
-	key := strings.ReplaceAll(says(b, "#totp-secret"), " ", "")
+	key := strings.ReplaceAll(b.TextOf("#totp-secret"), " ", "")
 	enter := func(step int) {
 		b.Until(`!!document.querySelector("[name=code]") && document.readyState == "complete"`)
 		turn(b, "code", chromedp.SetValue("[name=code]", harness.TOTPCode(t, key, step)),

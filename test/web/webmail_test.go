@@ -59,7 +59,8 @@ func TestBrowserMail(t *testing.T) {
 	b.Key("r")
 	b.Text("Attach files")
 	b.Shots("mail-write")
-	b.Do("remove the recipient", chromedp.WaitVisible(".paper"), browser.Click(".recipient > :last-child"))
+	b.Do("wait for the editor", chromedp.WaitVisible(".paper"))
+	b.Do("remove the recipient", browser.Click(".recipient > :last-child"))
 	b.Do("write", chromedp.SetValue("#to", "bob@"+domain), chromedp.SendKeys(".paper", "A "), browser.Click(".format [value=bold]"), chromedp.SendKeys(".paper", "fine"),
 		browser.Click(".format [value=bold]"), chromedp.SendKeys(".paper", " boat."))
 	b.Text("Saved") // by itself

@@ -73,8 +73,8 @@ func (b *Browser) Do(what string, steps ...chromedp.Action[chromedp.Void]) {
 // staleElement matches Chromium's errors for an element that has left its page.
 var staleElement = regexp.MustCompile(`(?i)node with given id|node is detached`)
 
-// take does a step, and again if the driver had found its element in a page that was replaced
-// meanwhile: it fails then before it clicks or types.
+// take does a step, and again if its element or page was replaced meanwhile. The driver then fails
+// before it clicks or types.
 func (b *Browser) take(step chromedp.Action[chromedp.Void]) error {
 	for begun := time.Now(); ; time.Sleep(harness.Backoff(begun)) {
 		err := chromedp.Do(b.Ctx, step)
@@ -96,16 +96,27 @@ func (b *Browser) Open(path string) {
 func (b *Browser) Text(want string) {
 	b.T.Helper()
 	await.Success(b.T, "the page", func() error {
-		text, err := chromedp.Run(b.Ctx, chromedp.Text("body", chromedp.After(awaitLoad)))
+		text, err := b.read("body")
 		return cmp.Or(err, harness.Contains(text, want))
 	})
+}
+
+// TextOf waits until the page has loaded, and returns the text of an element.
+func (b *Browser) TextOf(selector string) (text string) {
+	b.T.Helper()
+	await.Success(b.T, selector, func() (err error) {
+		text, err = b.read(selector)
+		return err
+	})
+
+	return strings.TrimSpace(text)
 }
 
 // absentFrom waits until the text of an element does not contain what.
 func (b *Browser) absentFrom(selector, what string) {
 	b.T.Helper()
 	await.True(b.T, what+" to disappear", func() bool {
-		text, err := chromedp.Run(b.Ctx, chromedp.Text(selector, chromedp.After(awaitLoad)))
+		text, err := b.read(selector)
 		return err == nil && !strings.Contains(text, what)
 	})
 }

@@ -23,6 +23,11 @@ func Click(selector string) chromedp.Action[chromedp.Void] {
 	}
 }
 
+// read returns the text of an element once its page has loaded. It can fail if it had to wait.
+func (b *Browser) read(selector string) (string, error) {
+	return chromedp.Run(b.Ctx, chromedp.Text(selector, chromedp.After(awaitLoad)))
+}
+
 // awaitLoad waits for the page's load event. That does not include what scripts fetch or import later.
 func awaitLoad(ctx context.Context, tab *chromedp.Target, _ []*chromedp.Node) error {
 	for begun := time.Now(); ; time.Sleep(harness.Backoff(begun)) {
@@ -31,7 +36,7 @@ func awaitLoad(ctx context.Context, tab *chromedp.Target, _ []*chromedp.Node) er
 			return nil
 		}
 
-		if time.Since(begun) > harness.Patience {
+		if ctx.Err() != nil || time.Since(begun) > harness.Patience {
 			return cmp.Or(err, fmt.Errorf("the page has not loaded: its state is %q", state))
 		}
 	}
