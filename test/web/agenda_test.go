@@ -110,7 +110,7 @@ func (a agenda) click(selector string, fields ...string) {
 	for i := 0; i < len(fields); i += 2 {
 		a.run(fmt.Sprintf(`document.querySelector("[name=%s]").value = %q`, fields[i], fields[i+1]))
 	}
-	turn(a.Browser, selector, chromedp.Evaluate[chromedp.Void](
+	a.Turn(selector, chromedp.Evaluate[chromedp.Void](
 		fmt.Sprintf(`document.querySelector(%q).click()`, selector)))
 }
 

@@ -96,7 +96,7 @@ func fillShop(n harness.Office) {
 
 func connectInBrowser(b *browser.Browser, page string) {
 	b.Open(page)
-	turn(b, "log in", chromedp.SetValue("[name=address]", "admin@"+domain), chromedp.SetValue("[name=password]", password),
+	b.Turn("log in", chromedp.SetValue("[name=address]", "admin@"+domain), chromedp.SetValue("[name=password]", password),
 		browser.Click("main button.primary"))
 	b.Text("provider sees everything")
 	b.Accessible(browser.Checker(b.T), "assistant-consent")

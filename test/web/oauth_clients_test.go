@@ -33,9 +33,9 @@ func TestOAuthWithLibrary(t *testing.T) {
 	n.Must(program.Start())
 	if lines := bufio.NewScanner(out); lines.Scan() {
 		b.Open(strings.TrimPrefix(lines.Text(), b.URL))
-		turn(b, "log in", chromedp.SetValue("[name=password]", password), browser.Click("main button.primary"))
+		b.Turn("log in", chromedp.SetValue("[name=password]", password), browser.Click("main button.primary"))
 		b.Until(`!!document.querySelector("[name=code]") && document.readyState == "complete"`)
-		turn(b, "code", chromedp.SetValue("[name=code]", harness.TOTPCode(t, key, 1)), browser.Click("main button.primary"))
+		b.Turn("code", chromedp.SetValue("[name=code]", harness.TOTPCode(t, key, 1)), browser.Click("main button.primary"))
 		b.Until(`!!document.querySelector("[value=allow]") && document.readyState == "complete"`)
 		b.Accessible(browser.Checker(t), "oauth-consent")
 		b.Do("allow", browser.Click("[value=allow]"))

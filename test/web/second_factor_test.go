@@ -13,16 +13,6 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// turn does steps that lead to another page, and waits for that.
-func turn(b *browser.Browser, what string, steps ...chromedp.Action[chromedp.Void]) {
-	b.T.Helper()
-	if _, err := chromedp.Run(b.Ctx, chromedp.Evaluate[string]("document.documentElement.dataset.old = 'yes'")); err != nil {
-		b.T.Fatalf("%s: %v", what, err)
-	}
-	b.Do(what, steps...)
-	b.Until("!document.documentElement.dataset.old && document.readyState === 'complete'")
-}
-
 // isIn waits until somebody is logged in, wherever that leads to.
 func isIn(b *browser.Browser) {
 	b.T.Helper()
@@ -75,7 +65,7 @@ func TestBrowserSecondFactor(t *testing.T) {
 	}
 	show := func(code string) {
 		t.Helper()
-		turn(b, "show "+code, chromedp.SetValue("[name=code]", code), browser.Click("form:has([name=code]) button"))
+		b.Turn("show "+code, chromedp.SetValue("[name=code]", code), browser.Click("form:has([name=code]) button"))
 	}
 	logOut()
 	b.Shots("second")

@@ -235,11 +235,11 @@ func TestSSOWithOpenIDProvider(t *testing.T) {
 
 	// A second factor is asked for after the provider, and keeps its tokens out.
 	b.Open("/account/security")
-	turn(b, "enrol", browser.Click("form[action$='totp/new'] button"))
+	b.Turn("enrol", browser.Click("form[action$='totp/new'] button"))
 	key := strings.ReplaceAll(b.TextOf("#totp-secret"), " ", "")
 	enter := func(step int) {
 		b.Until(`!!document.querySelector("[name=code]") && document.readyState == "complete"`)
-		turn(b, "code", chromedp.SetValue("[name=code]", harness.TOTPCode(t, key, step)),
+		b.Turn("code", chromedp.SetValue("[name=code]", harness.TOTPCode(t, key, step)),
 			browser.Click("main button.primary"))
 	}
 	enter(0)
@@ -291,8 +291,7 @@ func TestSSOAsProvider(t *testing.T) {
 	b.Open(strings.TrimPrefix(wiki.AuthCodeURL("s1", pkce, oidc.Nonce("once")), b.URL))
 	b.LogIn("ann@a.example", password)
 	b.Until(`document.body.innerText.includes("back s1")`)
-	page, err := chromedp.Run(b.Ctx, chromedp.Text("body"))
-	n.Must(err)
+	page := b.TextOf("body")
 	token, err := wiki.Exchange(ctx, code(page), proof)
 	n.Must(err)
 	raw := token.Extra("id_token").(string)

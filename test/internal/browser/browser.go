@@ -141,10 +141,11 @@ func (b *Browser) LogOut() {
 		chromedp.WaitVisible("[name=password]"))
 }
 
+// LogIn sends the login form, and waits for the page that answers it.
 func (b *Browser) LogIn(address, password string) {
 	b.T.Helper()
-	b.Do("log in", chromedp.SetValue("[name=address]", address), chromedp.SetValue("[name=password]", password),
-		Click("main button.primary"))
+	b.Do("log in", chromedp.SetValue("[name=address]", address), chromedp.SetValue("[name=password]", password))
+	b.Turn("log in", Click("main button.primary"))
 }
 
 // Look describes the screen on which a page is shown.

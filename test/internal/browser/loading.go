@@ -23,6 +23,14 @@ func Click(selector string) chromedp.Action[chromedp.Void] {
 	}
 }
 
+// Turn does steps that lead to another page, and waits until that page has loaded.
+func (b *Browser) Turn(what string, steps ...chromedp.Action[chromedp.Void]) {
+	b.T.Helper()
+	b.Do(what, chromedp.Evaluate[chromedp.Void]("document.documentElement.dataset.old = 'yes'"))
+	b.Do(what, steps...)
+	b.Until("!document.documentElement.dataset.old && document.readyState === 'complete'")
+}
+
 // read returns the text of an element once its page has loaded. It can fail if it had to wait.
 func (b *Browser) read(selector string) (string, error) {
 	return chromedp.Run(b.Ctx, chromedp.Text(selector, chromedp.After(awaitLoad)))
