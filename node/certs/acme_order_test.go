@@ -26,6 +26,7 @@ import (
 
 	"trivet/internal/testkit/knot"
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/pebble"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -62,7 +63,7 @@ func newOrdering(t *testing.T, names ...string) *ordering {
 	front := wfe.New(logger, store, va.New(logger, 0, 0, false, o.dns.Address, store),
 		ca.New(logger, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {}}), nil,
 		false, false, 0, 0)
-	server := httptest.NewTLSServer(o.watch(front.Handler()))
+	server := httptest.NewTLSServer(o.watch(pebble.WithPaddedSerials(front.Handler(), store)))
 	t.Cleanup(server.Close)
 	o.start(nodetest.Replica(t, func(s *config.Settings) {
 		s.Resolver, s.Hostname = config.Text(o.dns.Address), "mail.example.org"

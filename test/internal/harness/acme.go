@@ -23,6 +23,7 @@ import (
 	"github.com/miekg/dns"
 
 	"trivet/internal/testkit/freeport"
+	"trivet/internal/testkit/pebble"
 )
 
 // NewACMENode is a node whose DNS is a zone of the test, and an authority that finds it.
@@ -146,7 +147,7 @@ func NewAuthority(t *testing.T, z *Zone, http, https string, profiles ...ca.Prof
 	validator := va.New(logger, portOf(t, http), portOf(t, https), false, z.Address, store)
 	front := wfe.New(logger, store, validator, issuer, nil, false, false, 0, 0)
 	a := &Authority{Store: store, requests: map[string]int{}}
-	server := httptest.NewTLSServer(a.count(front.Handler()))
+	server := httptest.NewTLSServer(a.count(pebble.WithPaddedSerials(front.Handler(), store)))
 	t.Cleanup(server.Close)
 	a.server = server
 	a.directory = server.URL + wfe.DirectoryPath
