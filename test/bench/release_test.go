@@ -18,7 +18,7 @@ func TestBenchRelease(t *testing.T) {
 	if release == "" {
 		t.Fatal("TRIVET_BENCH_BESIDE names no binary; run make benchrelease")
 	}
-	fmt.Println("| | this binary | the release | ratio | lowest, highest | processors busy with this binary |")
+	fmt.Println("| | this binary | the other | ratio | lowest, highest | processors busy with this binary |")
 	t.Run("SMTP", func(t *testing.T) { deliveriesBesideRelease(t, release) })
 	t.Run("IMAP", func(t *testing.T) { imapBesideRelease(t, release) })
 	t.Run("SQL", func(t *testing.T) { sqlBesideRelease(t, release) })
