@@ -9,7 +9,7 @@ import (
 	"github.com/letsencrypt/pebble/v2/db"
 )
 
-// WithPaddedSerials lets every certificate that was downloaded from front be replaced.
+// WithPaddedSerials also indexes an order by its padded serial number when its certificate is downloaded.
 //
 // A renewal names its predecessor by the serial number in DER, which has a leading zero byte for one
 // of 256 certificates. Pebble indexes its orders without that byte, and refuses such a renewal.
@@ -25,9 +25,13 @@ func WithPaddedSerials(front http.Handler, store *db.MemoryStore) http.Handler {
 }
 
 func indexPadded(store *db.MemoryStore, serial string) {
+	if _, err := store.GetOrderByIssuedSerial("00" + serial); err == nil {
+		return // A new entry would forget that the certificate has been replaced.
+	}
+
 	order, err := store.GetOrderByIssuedSerial(serial)
 	if err != nil {
-		return // Pebble answers for an unknown certificate.
+		return // The certificate is unknown, or Pebble is only about to index its order.
 	}
 
 	padded := &core.Order{ID: order.ID, AccountID: order.AccountID}
