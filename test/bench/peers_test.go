@@ -243,7 +243,7 @@ func transactionsBesidePostgreSQL(t *testing.T) {
 
 // temporaryPostgreSQL has Debian's pg_virtualenv run a server until the test ends.
 func temporaryPostgreSQL(t *testing.T) (address string) {
-	cmd := need.Command(t, "pg_virtualenv", "-t", "-o", "fsync=on", "sh", "-c",
+	cmd := harness.PGVirtualenv(t, "-o", "fsync=on", "sh", "-c",
 		`echo "postgres://$PGUSER:$PGPASSWORD@127.0.0.1:$PGPORT/postgres?sslmode=disable"; cat`)
 	in, _ := cmd.StdinPipe()
 	out, _ := cmd.StdoutPipe()

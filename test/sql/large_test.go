@@ -101,8 +101,10 @@ func dumpEvents(t *testing.T, rows int) string {
 	file := filepath.Join(t.TempDir(), "dump")
 	fill := fmt.Sprintf(`%s; INSERT INTO event SELECT i, 0, repeat(encode(sha512(int4send(i)), 'hex'), 8)::char(990)
 		FROM generate_series(1, %d) i; ALTER TABLE event ADD PRIMARY KEY (id)`, createEvents, rows)
-	if err := harness.Run(t, "pg_virtualenv", "-t", "sh", "-c", `psql -c "$0" && pg_dump -Fc -Z0 -f "$1"`, fill, file); err != nil {
-		t.Fatal(err)
+
+	dump := harness.PGVirtualenv(t, "sh", "-c", `psql -c "$0" && pg_dump -Fc -Z0 -f "$1"`, fill, file)
+	if out, err := dump.CombinedOutput(); err != nil {
+		t.Fatalf("pg_virtualenv: %v\n%s", err, out)
 	}
 	return file
 }
@@ -111,7 +113,6 @@ func dumpEvents(t *testing.T, rows int) string {
 // beside mail, another writer, a continuous backup and a node that joins. `make sqlbig` uses 2 GB.
 func TestLargeTransactions(t *testing.T) {
 	t.Parallel()
-	need.Program(t, "pg_virtualenv")
 	rows := 1000 * harness.Number(t, "TRIVET_SQL_MB", 20)
 	dump, backups := dumpEvents(t, rows), t.TempDir()
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}}, "ann")
