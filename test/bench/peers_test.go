@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/postgres"
 	"trivet/test/internal/harness"
 )
 
@@ -181,10 +181,9 @@ func besideRqlite(t *testing.T) {
 }
 
 func besidePostgreSQL(t *testing.T) {
-	need.Program(t, "pg_virtualenv")
+	theirs := postgres.StartDurable(t)
 	ours := fmt.Sprintf("postgres://admin%%40%s:%s@%s/shop?sslmode=disable", domain,
 		url.PathEscape(password), benchTrivet(t, "", 1).leader.Listen["sql"])
-	theirs := temporaryPostgreSQL(t)
 	for _, server := range []string{ours, theirs} {
 		pgbench(t, server, `CREATE TABLE item (id bigserial PRIMARY KEY, k text, v text);
 			WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000)
@@ -214,13 +213,12 @@ COMMIT;`
 // transactionsBesidePostgreSQL compares explicit transactions in a database of the dialect
 // postgresql. None may fail.
 func transactionsBesidePostgreSQL(t *testing.T) {
-	need.Program(t, "pg_virtualenv")
+	theirs := postgres.StartDurable(t)
 	n := benchTrivet(t, "", 1).leader
 	if _, err := n.Try("", "database", "create", "bank", "--dialect", "postgresql"); err != nil {
 		t.Fatal(err)
 	}
 	ours := bankURL(n)
-	theirs := temporaryPostgreSQL(t)
 	for _, server := range []string{ours, theirs} {
 		pgbench(t, server, "CREATE TABLE item (id bigserial PRIMARY KEY, k text, v text)", "-t1")
 	}
@@ -239,28 +237,6 @@ func transactionsBesidePostgreSQL(t *testing.T) {
 				})
 		}
 	}
-}
-
-// temporaryPostgreSQL has Debian's pg_virtualenv run a server until the test ends.
-func temporaryPostgreSQL(t *testing.T) (address string) {
-	cmd := harness.PGVirtualenv(t, "-o", "fsync=on", "sh", "-c",
-		`echo "postgres://$PGUSER:$PGPASSWORD@127.0.0.1:$PGPORT/postgres?sslmode=disable"; cat`)
-	in, _ := cmd.StdinPipe()
-	out, _ := cmd.StdoutPipe()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		in.Close()
-		cmd.Wait()
-	})
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if strings.HasPrefix(lines.Text(), "postgres://") {
-			return lines.Text()
-		}
-	}
-	t.Fatal("pg_virtualenv started no server")
-	return ""
 }
 
 // pgbench returns how many times a second a script ran, or TPC-B if script is empty.

@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/postgres"
 	"trivet/node/config"
 	"trivet/test/internal/harness"
 )
@@ -102,10 +103,17 @@ func dumpEvents(t *testing.T, rows int) string {
 	fill := fmt.Sprintf(`%s; INSERT INTO event SELECT i, 0, repeat(encode(sha512(int4send(i)), 'hex'), 8)::char(990)
 		FROM generate_series(1, %d) i; ALTER TABLE event ADD PRIMARY KEY (id)`, createEvents, rows)
 
-	dump := harness.PGVirtualenv(t, "sh", "-c", `psql -c "$0" && pg_dump -Fc -Z0 -f "$1"`, fill, file)
-	if out, err := dump.CombinedOutput(); err != nil {
-		t.Fatalf("pg_virtualenv: %v\n%s", err, out)
+	server := postgres.Start(t)
+	run := func(program string, args ...string) {
+		command := []string{filepath.Join(server.Bin, program), "-d", server.Address}
+		if err := harness.Run(t, append(command, args...)...); err != nil {
+			t.Fatal(err)
+		}
 	}
+
+	run("psql", "-X", "-c", fill)
+	run("pg_dump", "-Fc", "-Z0", "-f", file)
+	run("psql", "-X", "-c", "DROP TABLE event") // frees disk space: the server runs until the test ends
 	return file
 }
 

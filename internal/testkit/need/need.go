@@ -39,7 +39,6 @@ var debianPackages = map[string]string{
 	"node":                  "nodejs",
 	"offlineimap":           "offlineimap3",
 	"pgbench":               "postgresql",
-	"pg_virtualenv":         "postgresql",
 	"promtool":              "prometheus",
 	"psql":                  "postgresql-client",
 	"script":                "bsdutils",

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -253,13 +252,4 @@ func SiteProgram(t *testing.T, n *Node, address, name string, args ...string) in
 	})
 	n.Wait("beside "+name, func() bool { return Answers(address) })
 	return cmd.Process.Pid
-}
-
-// PGVirtualenv returns a command of Debian's pg_virtualenv, which runs a program beside a temporary
-// PostgreSQL. The server gets a port of its own, because `trivet demo` also prefers 5432.
-func PGVirtualenv(t *testing.T, args ...string) *exec.Cmd {
-	t.Helper()
-	cmd := need.Command(t, "pg_virtualenv", append([]string{"-t"}, args...)...)
-	cmd.Env = append(cmd.Environ(), "PGPORT="+Port(freeport.Addr(t)))
-	return cmd
 }
