@@ -1,6 +1,7 @@
 package app
 
 import (
+	"trivet/internal/base/memo"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/site"
@@ -12,7 +13,7 @@ const changed engine.Topic = "apps"
 type Store struct {
 	engine     *engine.Engine
 	generation *engine.Generation
-	settings   engine.Memo[Environment, *Settings]
+	settings   memo.Cache[Environment, *Settings]
 }
 
 // New registers this part of the state.

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/storage/engine"
 )
 
@@ -41,7 +42,7 @@ type Cursor struct {
 
 // Settings returns an environment's settings. They are cached until they change.
 func (s *Store) Settings(ctx context.Context, of Environment) (*Settings, error) {
-	return s.settings.Get(s.generation.Load(), of, func() (*Settings, error) {
+	return memo.Get(&s.settings, s.generation.Load(), of, func() (*Settings, error) {
 		all := &Settings{Variables: map[string]string{}, Secrets: map[string]string{},
 			Limits: map[string]string{}, Schedules: map[string]time.Time{},
 			Senders: map[string]int64{}, Inboxes: map[string]Cursor{}, Pending: map[int]time.Time{}}

@@ -12,6 +12,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/storage/engine"
 )
 
@@ -112,7 +113,7 @@ func (s *Store) DKIMKeys(ctx context.Context, domain string) ([]DKIMKey, error) 
 		return nil, err
 	}
 	version := s.generation.Load()
-	if keys, ok := s.signing.Lookup(version, domain); ok {
+	if keys, ok := memo.Lookup(&s.signing, version, domain); ok {
 		return keys, nil
 	}
 	keys := []DKIMKey{}
@@ -145,7 +146,7 @@ func (s *Store) DKIMKeys(ctx context.Context, domain string) ([]DKIMKey, error) 
 	if err != nil {
 		return nil, engine.ReadError("list keys of "+domain, err)
 	}
-	s.signing.Keep(version, domain, keys)
+	memo.Keep(&s.signing, version, domain, keys)
 	return keys, nil
 }
 

@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"trivet/internal/base/memo"
 	"trivet/internal/storage/removal"
 	"trivet/storage/engine"
 )
@@ -38,9 +39,9 @@ type Store struct {
 	engine     *engine.Engine
 	generation *engine.Generation
 
-	resolved engine.Memo[string, Recipient]
-	signing  engine.Memo[string, []DKIMKey] // parsing an RSA key costs more than signing
-	cram     engine.Memo[struct{}, bool]
+	resolved memo.Cache[string, Recipient]
+	signing  memo.Cache[string, []DKIMKey] // parsing an RSA key costs more than signing
+	cram     memo.Cache[struct{}, bool]
 }
 
 // New registers the directory's schema and commands with e and returns the Store.

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/internal/base/printable"
 	"trivet/storage/engine"
 )
@@ -144,7 +145,7 @@ func setCRAM(t *engine.Tx, account int64, secret []byte) error {
 
 // OffersCRAM reports whether any account has CRAM-MD5 switched on.
 func (s *Store) OffersCRAM(ctx context.Context) bool {
-	offered, err := s.cram.Get(s.generation.Load(), struct{}{}, func() (found bool, err error) {
+	offered, err := memo.Get(&s.cram, s.generation.Load(), struct{}{}, func() (found bool, err error) {
 		err = s.engine.Read(ctx, func(c *engine.Conn) (err error) {
 			found, err = c.Row("SELECT 1 FROM cram_secret LIMIT 1", nil)
 			return err

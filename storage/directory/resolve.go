@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/memo"
 	"trivet/internal/mail/route"
 	"trivet/storage/engine"
 )
@@ -52,7 +53,7 @@ func (s *Store) Resolve(ctx context.Context, address string) (Recipient, error) 
 		return Recipient{}, err
 	}
 	version := s.generation.Load()
-	if r, ok := s.resolved.Lookup(version, address); ok {
+	if r, ok := memo.Lookup(&s.resolved, version, address); ok {
 		return r, nil
 	}
 	r := resolver{seen: map[string]finding{}}
@@ -72,7 +73,7 @@ func (s *Store) Resolve(ctx context.Context, address string) (Recipient, error) 
 	// Results with a quota are not cached, because they need current usage.
 	limited := func(a Account) bool { return a.QuotaBytes > 0 || a.QuotaMessages > 0 }
 	if r.out.Known() && !slices.ContainsFunc(r.out.Accounts, limited) {
-		s.resolved.Keep(version, address, r.out)
+		memo.Keep(&s.resolved, version, address, r.out)
 	}
 	return r.out, nil
 }

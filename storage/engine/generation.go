@@ -2,7 +2,6 @@ package engine
 
 import (
 	"slices"
-	"sync"
 	"sync/atomic"
 )
 
@@ -46,53 +45,4 @@ func (r *registry) notify(changed ...Topic) {
 			g.advance()
 		}
 	}
-}
-
-// Memo caches values while a [Generation] is unchanged. Load the generation before computing a
-// value, so that the value is never older than its generation. The zero Memo is ready for use.
-// It is safe for concurrent use.
-type Memo[K comparable, V any] struct {
-	mu   sync.Mutex // protects the fields below
-	asOf uint64
-	all  map[K]V
-}
-
-// memoSize limits the entries of a Memo.
-const memoSize = 10_000
-
-// Get returns the value cached for key at generation asOf, or calls find and caches its result.
-func (m *Memo[K, V]) Get(asOf uint64, key K, find func() (V, error)) (V, error) {
-	if v, known := m.Lookup(asOf, key); known {
-		return v, nil
-	}
-
-	v, err := find()
-	if err == nil {
-		m.Keep(asOf, key, v)
-	}
-	return v, err
-}
-
-// Lookup returns the value cached for key at generation asOf, if there is one.
-func (m *Memo[K, V]) Lookup(asOf uint64, key K) (V, bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	v, known := m.all[key]
-	return v, known && m.asOf == asOf
-}
-
-// Keep caches a value, unless the Memo is already at a later generation.
-func (m *Memo[K, V]) Keep(asOf uint64, key K, v V) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	if m.asOf > asOf {
-		return
-	}
-
-	if m.all == nil || m.asOf < asOf || len(m.all) >= memoSize {
-		m.asOf = asOf
-		m.all = map[K]V{}
-	}
-	m.all[key] = v
 }

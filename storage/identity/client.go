@@ -8,6 +8,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/auth/oauth"
+	"trivet/internal/base/memo"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -63,7 +64,7 @@ const selectClients = "SELECT name, redirects, mail, hash, id FROM oauth_client 
 
 // Clients lists the clients by name. The result is shared and must not be modified.
 func (s *Store) Clients(ctx context.Context) ([]Client, error) {
-	return s.clients.Get(s.generation.Load(), struct{}{}, func() ([]Client, error) {
+	return memo.Get(&s.clients, s.generation.Load(), struct{}{}, func() ([]Client, error) {
 		return engine.List(ctx, s.engine, selectClients+"ORDER BY name", scanClient)
 	})
 }

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"trivet/internal/base/memo"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -11,8 +12,8 @@ const changed engine.Topic = "identity" // sources and clients, which are cached
 type Store struct {
 	engine     *engine.Engine
 	generation *engine.Generation
-	sources    engine.Memo[struct{}, []Source]
-	clients    engine.Memo[struct{}, []Client]
+	sources    memo.Cache[struct{}, []Source]
+	clients    memo.Cache[struct{}, []Client]
 }
 
 // New registers this package's schema and commands with e and returns the Store.

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -29,7 +30,7 @@ func (s *Store) SetSource(ctx context.Context, source Source) (err error) {
 
 // Sources lists the identity providers by domain. The result is shared and must not be modified.
 func (s *Store) Sources(ctx context.Context) ([]Source, error) {
-	return s.sources.Get(s.generation.Load(), struct{}{}, func() ([]Source, error) {
+	return memo.Get(&s.sources, s.generation.Load(), struct{}{}, func() ([]Source, error) {
 		return engine.List(ctx, s.engine, `SELECT d.name, s.kind, s.settings, s.status
 			FROM identity_source s JOIN domain d ON d.id = s.domain_id ORDER BY 1, 2`,
 			func(st *sqlite.Stmt) Source {

@@ -9,6 +9,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/rule"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -24,7 +25,7 @@ const maxRulesBytes = 256 << 10
 type filtering struct {
 	engine     *engine.Engine
 	generation *engine.Generation
-	rules      engine.Memo[int64, []rule.Rule]
+	rules      memo.Cache[int64, []rule.Rule]
 }
 
 type setRules struct {
@@ -125,7 +126,7 @@ func (s *filtering) Rules(ctx context.Context, account int64) (rules []rule.Rule
 }
 
 func (s *filtering) rulesOf(ctx context.Context, account int64) ([]rule.Rule, error) {
-	return s.rules.Get(s.generation.Load(), account, func() ([]rule.Rule, error) {
+	return memo.Get(&s.rules, s.generation.Load(), account, func() ([]rule.Rule, error) {
 		return s.Rules(ctx, account)
 	})
 }

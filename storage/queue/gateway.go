@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/storage/engine"
 )
 
@@ -56,7 +57,7 @@ func applySetGateway(t *engine.Tx, b setGateway) (any, error) {
 // Gateways returns the networks of the gateways, usually from memory. The result is shared and
 // must not be modified.
 func (s *Store) Gateways(ctx context.Context) ([]netip.Prefix, error) {
-	return s.gateways.Get(s.gatewaysVersion.Load(), struct{}{}, func() ([]netip.Prefix, error) {
+	return memo.Get(&s.gateways, s.gatewaysVersion.Load(), struct{}{}, func() ([]netip.Prefix, error) {
 		return engine.List(ctx, s.engine, "SELECT network FROM gateway ORDER BY network", func(st *sqlite.Stmt) netip.Prefix {
 			network, _ := netip.ParsePrefix(st.ColumnText(0)) // SetGateway has formatted it
 			return network

@@ -3,6 +3,7 @@ package queue
 import (
 	"net/netip"
 
+	"trivet/internal/base/memo"
 	"trivet/internal/mail/held"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage/directory"
@@ -29,7 +30,7 @@ type Store struct {
 	leases          leaseAges
 
 	gatewaysVersion *engine.Generation
-	gateways        engine.Memo[struct{}, []netip.Prefix]
+	gateways        memo.Cache[struct{}, []netip.Prefix]
 }
 
 // New registers the queue's schema and commands with e and returns the Store.

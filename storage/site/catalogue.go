@@ -5,6 +5,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/storage/engine"
 )
 
@@ -17,7 +18,7 @@ type Catalogue struct {
 
 // Catalogue returns the current catalogue. The pointer stays the same until its contents change.
 func (s *Store) Catalogue(ctx context.Context) (*Catalogue, error) {
-	return s.catalogue.Get(s.generation.Load(), struct{}{}, func() (*Catalogue, error) {
+	return memo.Get(&s.catalogue, s.generation.Load(), struct{}{}, func() (*Catalogue, error) {
 		r := reader{&Catalogue{Sites: []*Site{}, Settings: map[string]string{}}, map[int64]*Site{}}
 		return r.Catalogue, engine.ReadError("list sites", s.engine.Snapshot(ctx, r.read))
 	})

@@ -1,6 +1,7 @@
 package site
 
 import (
+	"trivet/internal/base/memo"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/sql"
@@ -16,7 +17,7 @@ type Removed struct{ ID int64 }
 type Store struct {
 	engine     *engine.Engine
 	generation *engine.Generation
-	catalogue  engine.Memo[struct{}, *Catalogue]
+	catalogue  memo.Cache[struct{}, *Catalogue]
 }
 
 // New registers this part of the state.

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/storage/engine"
 )
 
@@ -88,7 +89,7 @@ func (s *Store) SenderKnownTo(
 	ctx context.Context, account int64, address string,
 ) (SenderKnown, error) {
 	key := KnownSender{Account: account, Address: strings.ToLower(address)}
-	return s.known.Get(s.senders.Load(), key, func() (how SenderKnown, err error) {
+	return memo.Get(&s.known, s.senders.Load(), key, func() (how SenderKnown, err error) {
 		err = s.engine.Read(ctx, func(c *engine.Conn) error {
 			_, err := c.Row("SELECT how FROM known_sender WHERE account_id = ? AND address = ?",
 				func(st *sqlite.Stmt) { how = SenderKnown(st.ColumnInt(0)) }, account, key.Address)

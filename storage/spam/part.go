@@ -3,6 +3,7 @@ package spam
 import (
 	"context"
 
+	"trivet/internal/base/memo"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -22,8 +23,8 @@ type Store struct {
 
 	filter, choices, bans, senders, close, repute *engine.Generation
 
-	known       engine.Memo[KnownSender, SenderKnown]
-	reputations engine.Memo[ReputationCount, *counted]
+	known       memo.Cache[KnownSender, SenderKnown]
+	reputations memo.Cache[ReputationCount, *counted]
 
 	policies spamPolicies
 	banned   bans

@@ -8,6 +8,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/storage/engine"
 )
 
@@ -159,7 +160,7 @@ func (s *Store) counted(ctx context.Context, wanted []ReputationCount) ([]*count
 	var missing []int
 	var args []any
 	for i, w := range wanted {
-		if row, cached := s.reputations.Lookup(asOf, w.identity()); cached {
+		if row, cached := memo.Lookup(&s.reputations, asOf, w.identity()); cached {
 			rows[i] = row
 		} else {
 			missing = append(missing, i)
@@ -182,7 +183,7 @@ func (s *Store) counted(ctx context.Context, wanted []ReputationCount) ([]*count
 		return nil, err
 	}
 	for _, i := range missing {
-		s.reputations.Keep(asOf, wanted[i].identity(), rows[i])
+		memo.Keep(&s.reputations, asOf, wanted[i].identity(), rows[i])
 	}
 	return rows, nil
 }

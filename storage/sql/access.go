@@ -5,6 +5,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/storage/database"
 	"trivet/storage/engine"
 )
@@ -58,7 +59,7 @@ func (s *Store) cachedAccess(
 	ctx context.Context, asOf uint64, user SQLUser, name string,
 ) (accessResult, error) {
 	user.MailDialect = "" // a client chooses it freely, and must not fill the cache
-	return s.access.Get(asOf, accessKey{user, name}, func() (accessResult, error) {
+	return memo.Get(&s.access, asOf, accessKey{user, name}, func() (accessResult, error) {
 		return s.sqlAccess(ctx, user, name)
 	})
 }

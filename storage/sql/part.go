@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"trivet/internal/base/memo"
 	"trivet/internal/mail/mailindex"
 	"trivet/internal/pgsql/mailview"
 	"trivet/internal/storage/removal"
@@ -63,8 +64,8 @@ type Store struct {
 	uploads  map[uploadProgress]time.Duration // the uptime at which housekeeping first saw each
 
 	catalogue, behind *engine.Generation
-	access            engine.Memo[accessKey, accessResult]
-	tokens            engine.Memo[[sha256.Size]byte, knownToken]
+	access            memo.Cache[accessKey, accessResult]
+	tokens            memo.Cache[[sha256.Size]byte, knownToken]
 
 	dialects   dialects
 	translator Translator

@@ -10,6 +10,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/internal/base/printable"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -121,7 +122,7 @@ func (s *Store) validToken(ctx context.Context, secret string) (knownToken, erro
 	}
 
 	hash := sha256.Sum256([]byte(secret))
-	known, err := s.tokens.Get(s.catalogue.Load(), hash, func() (knownToken, error) {
+	known, err := memo.Get(&s.tokens, s.catalogue.Load(), hash, func() (knownToken, error) {
 		return s.tokenAccount(ctx, hash[:])
 	})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/storage/engine"
 )
 
@@ -85,7 +86,7 @@ func (s *Store) Sender(ctx context.Context, account int64, address string) (Send
 		return Sender{}, err
 	}
 	key := senderKey{account, address}
-	return s.senders.Get(generation, key, func() (found Sender, err error) {
+	return memo.Get(&s.senders, generation, key, func() (found Sender, err error) {
 		err = s.engine.Read(ctx, func(c *engine.Conn) error {
 			found, err = readSender(c, key)
 			return err
@@ -97,7 +98,7 @@ func (s *Store) Sender(ctx context.Context, account int64, address string) (Send
 // hasCorrected reports whether an account has any correction or mark. For one that has none, a
 // delivery from a new sender needs no read.
 func (s *Store) hasCorrected(ctx context.Context, generation uint64, account int64) (bool, error) {
-	return s.corrected.Get(generation, account, func() (found bool, err error) {
+	return memo.Get(&s.corrected, generation, account, func() (found bool, err error) {
 		err = s.engine.Read(ctx, func(c *engine.Conn) error {
 			found, err = c.Row(`SELECT 1 WHERE EXISTS (SELECT 1 FROM spam_mark WHERE account_id = ?1)
 				OR EXISTS (SELECT 1 FROM spam_correction WHERE account_id = ?1)`, nil, account)

@@ -2,6 +2,7 @@
 package state
 
 import (
+	"trivet/internal/base/memo"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -15,11 +16,11 @@ const changed engine.Topic = "spam corrections"
 type Store struct {
 	engine     *engine.Engine
 	generation *engine.Generation
-	senders    engine.Memo[senderKey, Sender]
-	corrected  engine.Memo[int64, bool] // by account
+	senders    memo.Cache[senderKey, Sender]
+	corrected  memo.Cache[int64, bool] // by account
 
 	ruleGeneration *engine.Generation
-	rules          engine.Memo[string, map[string]Rule] // by scope and sender
+	rules          memo.Cache[string, map[string]Rule] // by scope and sender
 }
 
 // New registers this part of the state.

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -53,7 +54,7 @@ func (s *Store) ListRules(ctx context.Context, scope string) ([]Rule, error) {
 
 // Rules returns the rules of a scope by their sender, from memory. The caller must not modify the map.
 func (s *Store) Rules(ctx context.Context, scope string) (map[string]Rule, error) {
-	return s.rules.Get(s.ruleGeneration.Load(), scope, func() (map[string]Rule, error) {
+	return memo.Get(&s.rules, s.ruleGeneration.Load(), scope, func() (map[string]Rule, error) {
 		all, err := engine.List(ctx, s.engine, selectRules+"WHERE scope = ?", scanRule, scope)
 
 		bySender := make(map[string]Rule, len(all))

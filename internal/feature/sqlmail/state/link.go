@@ -5,6 +5,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/internal/storage/removal"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -155,7 +156,7 @@ const origin = "format('%x-%x', id, created)"
 
 // Connection returns the connection of a database, usually from memory.
 func (s *Store) Connection(ctx context.Context, database int64) (Connection, error) {
-	return s.connections.Get(s.granted.Load(), database, func() (found Connection, err error) {
+	return memo.Get(&s.connections, s.granted.Load(), database, func() (found Connection, err error) {
 		err = s.engine.Read(ctx, func(c *engine.Conn) error {
 			_, err := c.Row(`SELECT max(role = 'send'), max(role = 'receive'), `+origin+`
 				FROM database LEFT JOIN sqlmail_grant ON database_id = id WHERE id = ?`, func(st *sqlite.Stmt) {

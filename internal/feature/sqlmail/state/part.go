@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"trivet/internal/base/memo"
 	gatestate "trivet/internal/feature/gate/state"
 	"trivet/internal/feature/level"
 	"trivet/internal/storage/removal"
@@ -36,7 +37,7 @@ type Store struct {
 	wake   atomic.Pointer[func(Wake)]
 
 	granted     *engine.Generation // of connections
-	connections engine.Memo[int64, Connection]
+	connections memo.Cache[int64, Connection]
 }
 
 // New registers this part of the state.

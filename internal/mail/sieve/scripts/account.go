@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/internal/mail/sieve"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -29,7 +30,7 @@ type account struct {
 }
 
 func (s *Store) owner(ctx context.Context, id int64) (owner, error) {
-	return s.owners.Get(s.scriptsAsOf.Load(), id, func() (owner, error) {
+	return memo.Get(&s.owners, s.scriptsAsOf.Load(), id, func() (owner, error) {
 		found, err := engine.List(ctx, s.engine, `SELECT a.address, ifnull(p.delimiter, ?), s.name FROM account a
 			LEFT JOIN domain_policy p ON p.domain_id = a.domain_id
 			LEFT JOIN sieve_script s ON s.account_id = a.id AND s.active WHERE a.id = ?`,

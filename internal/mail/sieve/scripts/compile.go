@@ -6,6 +6,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/internal/feature/level"
 	"trivet/internal/mail/sieve"
 	"trivet/storage/engine"
@@ -51,7 +52,7 @@ func compile(s Script) compiled {
 }
 
 func (s *Store) load(ctx context.Context, n named) (compiled, error) {
-	return s.compiled.Get(s.scriptsAsOf.Load(), n, func() (compiled, error) { return s.compileStored(ctx, n) })
+	return memo.Get(&s.compiled, s.scriptsAsOf.Load(), n, func() (compiled, error) { return s.compileStored(ctx, n) })
 }
 
 func (s *Store) compileStored(ctx context.Context, n named) (compiled, error) {

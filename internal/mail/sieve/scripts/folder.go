@@ -9,6 +9,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/imap/wire"
+	"trivet/internal/base/memo"
 	"trivet/internal/mail/sieve"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"
@@ -36,7 +37,7 @@ func (a *account) folder(choices ...sieve.Mailbox) (f folder, err error) {
 		if n := len(m.Name) + len(m.ID) + len(m.Use); n == 0 || n > 2*mailbox.MaxMailboxName {
 			continue
 		}
-		f, err = a.store.folders.Get(a.store.foldersAsOf.Load(), folderQuery{a.id, m},
+		f, err = memo.Get(&a.store.folders, a.store.foldersAsOf.Load(), folderQuery{a.id, m},
 			func() (folder, error) { return a.findFolder(m) })
 		if f.id != 0 || err != nil {
 			break

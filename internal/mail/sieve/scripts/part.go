@@ -6,6 +6,7 @@
 package scripts
 
 import (
+	"trivet/internal/base/memo"
 	"trivet/internal/feature/level"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -20,11 +21,11 @@ type Store struct {
 	mailboxes *mailbox.Store
 
 	scriptsAsOf *engine.Generation
-	owners      engine.Memo[int64, owner]
-	compiled    engine.Memo[named, compiled]
-	versions    engine.Memo[int64, []Version]
+	owners      memo.Cache[int64, owner]
+	compiled    memo.Cache[named, compiled]
+	versions    memo.Cache[int64, []Version]
 	foldersAsOf *engine.Generation
-	folders     engine.Memo[folderQuery, folder]
+	folders     memo.Cache[folderQuery, folder]
 }
 
 // New registers this part of the state.

@@ -8,6 +8,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/memo"
 	"trivet/internal/mail/sieve"
 	"trivet/storage/engine"
 )
@@ -35,7 +36,7 @@ func idOf(origin string) string { return digest(origin)[:12] }
 
 // Versions returns an account's scripts by name. The caller must not change the result.
 func (s *Store) Versions(ctx context.Context, account int64) ([]Version, error) {
-	return s.versions.Get(s.scriptsAsOf.Load(), account, func() ([]Version, error) {
+	return memo.Get(&s.versions, s.scriptsAsOf.Load(), account, func() ([]Version, error) {
 		return engine.List(ctx, s.engine, "SELECT "+scriptOrigin+`, source, name, active
 			FROM sieve_script WHERE account_id = ? ORDER BY name`, func(st *sqlite.Stmt) Version {
 			return Version{idOf(st.ColumnText(0)), digest(st.ColumnText(1)), st.ColumnText(2), st.ColumnBool(3)}

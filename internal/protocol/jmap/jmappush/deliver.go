@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/base/memo"
 	"trivet/internal/base/work"
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/jmappush/subscription"
-	"trivet/storage/engine"
 	"trivet/webpush"
 )
 
@@ -31,10 +31,10 @@ var backoff = work.Backoff{First: 2 * postPause, Max: time.Hour}
 // what its predecessor has sent.
 func (s *Service) Jobs() []work.Job {
 	store := s.Store.JMAPPush
-	var memo engine.Memo[struct{}, []subscription.Subscription]
+	var cache memo.Cache[struct{}, []subscription.Subscription]
 	all := func(ctx context.Context) ([]subscription.Subscription, error) {
 		read := func() ([]subscription.Subscription, error) { return store.All(ctx) }
-		return memo.Get(store.Generation.Load(), struct{}{}, read)
+		return memo.Get(&cache, store.Generation.Load(), struct{}{}, read)
 	}
 	turns := time.Tick(startPause)
 	start := func(ctx context.Context, sub subscription.Subscription) error {
