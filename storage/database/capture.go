@@ -15,20 +15,13 @@ import (
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/storage/cptr"
 	"trivet/internal/storage/cvalue"
+	"trivet/internal/storage/pages"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/types"
 )
 
-// RowChange describes a changed row for the change feed. Values are JSON values; a BLOB is
-// {"base64": "…"}.
-type RowChange struct {
-	Table string `json:"table,omitempty"`
-	Op    string `json:"op"` // insert, update, delete, or unknown if the rows were not captured
-	// Row holds all values of an inserted row, or the new values of updated columns.
-	Row map[string]any `json:"row,omitempty"`
-	// Old holds all values of a deleted row, or the key and the old values of updated columns.
-	Old map[string]any `json:"old,omitempty"`
-}
+// RowChange describes a changed row for the change feed.
+type RowChange = pages.RowChange
 
 // MaxCaptured limits the compressed size of one transaction's row changes, in bytes.
 const MaxCaptured = 256 << 10

@@ -27,15 +27,15 @@ type writer struct {
 	usesAdvisoryLocks atomic.Bool // a statement has taken an advisory lock
 
 	// The holder of the turn owns these.
-	w          *workspace                 // may be nil
-	pipe       *pages.Pipeline[RowChange] // may be nil
-	resident   *sharedTx                  // the transaction that is open on w, or nil
-	spares     []*workspace               // for when w is taken
-	generation int                        // of the workspaces
-	term       uint64                     // that this node led when the pipeline began, or 0
-	detached   []*sharedTx                // transactions that have a workspace of their own
-	lost       bool                       // the pipeline cannot be trusted
-	locking    bool                       // the database has had transactions that lock rows
+	w          *workspace      // may be nil
+	pipe       *pages.Pipeline // may be nil
+	resident   *sharedTx       // the transaction that is open on w, or nil
+	spares     []*workspace    // for when w is taken
+	generation int             // of the workspaces
+	term       uint64          // that this node led when the pipeline began, or 0
+	detached   []*sharedTx     // transactions that have a workspace of their own
+	lost       bool            // the pipeline cannot be trusted
+	locking    bool            // the database has had transactions that lock rows
 
 	favored      *sharedTx // has [step.Priority] until favoredUntil; may be nil
 	favoredUntil time.Time
@@ -47,7 +47,7 @@ type writer struct {
 }
 
 // ticket stands for a commit that is being replicated.
-type ticket = pages.Ticket[RowChange]
+type ticket = pages.Ticket
 
 var errWriterLost = fail(StateConflict, "begin the transaction again",
 	"the transaction was rolled back, because the leader has changed or could not commit")
@@ -222,7 +222,7 @@ func (wr *writer) rebase() (err error) {
 		term := wr.d.engine.leaderTerm()
 		wr.term = term
 		wr.generation = wr.w.generation
-		wr.pipe = &pages.Pipeline[RowChange]{Bulky: wr.cleanUp, Coming: wr.turn.Waiting,
+		wr.pipe = &pages.Pipeline{Bulky: wr.cleanUp, Coming: wr.turn.Waiting,
 			Refused: func(err error) bool { return StateOf(err) == StateFull },
 			Propose: func(ctx context.Context, base uint64, o *pages.Overlay, rows []RowChange) (uint64, error) {
 				return wr.d.replicate(precondition.InTerm(ctx, term), base, o, rows, nil)

@@ -15,8 +15,8 @@ func TestDistantClientsShareGroups(t *testing.T) {
 	const commits, roundTrip, work = 50, 40 * time.Millisecond, 200 * time.Microsecond
 	for clients, most := range map[int]time.Duration{1: roundTrip, 16: roundTrip * 12 / 10} {
 		synctest.Test(t, func(t *testing.T) {
-			p := &Pipeline[int]{File: emptyFile{}, Coming: func() int { return 0 },
-				Propose: func(_ context.Context, base uint64, _ *Overlay, _ []int) (uint64, error) {
+			p := &Pipeline{File: emptyFile{}, Coming: func() int { return 0 },
+				Propose: func(_ context.Context, base uint64, _ *Overlay, _ []RowChange) (uint64, error) {
 					time.Sleep(roundTrip)
 					return base + 1, nil
 				}}

@@ -23,10 +23,10 @@ type Snapshot interface {
 //
 // It is also the [Source] of the writer's overlay: the file, with the groups on top. Only
 // [Pipeline.Flush] and [Ticket.Wait] may be called by others than the writer.
-type Pipeline[Row any] struct {
+type Pipeline struct {
 	// Propose replicates the changes in o, which lies on the version base, and returns the resulting
 	// version. rows describe those changes, or are nil.
-	Propose func(ctx context.Context, base uint64, o *Overlay, rows []Row) (uint64, error)
+	Propose func(ctx context.Context, base uint64, o *Overlay, rows []RowChange) (uint64, error)
 	// Refused reports whether an error of Propose means that the file is unchanged and still current.
 	Refused func(error) bool
 	// Bulky is called, in a goroutine, when [Pipeline.Drop] would free much memory.
@@ -35,23 +35,34 @@ type Pipeline[Row any] struct {
 	Coming func() int
 	File   Snapshot
 
-	groups []*group[Row] // those that File may lack, oldest first
-	kept   *group[Row]   // the last that was dropped; may be nil
+	groups []*group // those that File may lack, oldest first
+	kept   *group   // the last that was dropped; may be nil
 
 	mu       sync.Mutex
-	version  uint64      // of the file, after the last group that has succeeded
-	open     *group[Row] // not yet proposed; may be nil
-	proposed *group[Row] // may be nil
-	failed   bool        // a group has failed, and so will all later ones
+	version  uint64 // of the file, after the last group that has succeeded
+	open     *group // not yet proposed; may be nil
+	proposed *group // may be nil
+	failed   bool   // a group has failed, and so will all later ones
 	convoy   convoy
 }
 
+// RowChange describes a changed row for the change feed. Values are JSON values; a BLOB is
+// {"base64": "…"}.
+type RowChange struct {
+	Table string `json:"table,omitempty"`
+	Op    string `json:"op"` // insert, update, delete, or unknown if the rows were not captured
+	// Row holds all values of an inserted row, or the new values of updated columns.
+	Row map[string]any `json:"row,omitempty"`
+	// Old holds all values of a deleted row, or the key and the old values of updated columns.
+	Old map[string]any `json:"old,omitempty"`
+}
+
 // group is a sequence of commits that share a log entry.
-type group[Row any] struct {
+type group struct {
 	ctx       context.Context
 	changes   *Overlay // its base is originals
 	originals savedPages
-	rows      []Row // for the feed; nil if they are unknown
+	rows      []RowChange // for the feed; nil if they are unknown
 
 	// Guarded by the pipeline's mutex.
 	commits int
@@ -77,7 +88,7 @@ func (s *savedPages) Page(number uint32, into []byte) error {
 }
 
 // Size implements [Source].
-func (p *Pipeline[Row]) Size() uint32 {
+func (p *Pipeline) Size() uint32 {
 	if n := len(p.groups); n > 0 {
 		return p.groups[n-1].changes.count
 	}
@@ -85,7 +96,7 @@ func (p *Pipeline[Row]) Size() uint32 {
 }
 
 // Page implements [Source].
-func (p *Pipeline[Row]) Page(number uint32, into []byte) error {
+func (p *Pipeline) Page(number uint32, into []byte) error {
 	for _, g := range slices.Backward(p.groups) {
 		if g.changes.has(number) {
 			return g.changes.page(number, into)
@@ -105,7 +116,7 @@ func (p *Pipeline[Row]) Page(number uint32, into []byte) error {
 
 // Refresh moves to the newest version of the file, and reports whether others have changed it.
 // Groups that are not yet replicated are then bound to fail, and so is the pipeline.
-func (p *Pipeline[Row]) Refresh() (changed bool, err error) {
+func (p *Pipeline) Refresh() (changed bool, err error) {
 	for {
 		before := p.replicated()
 		if err := p.File.Refresh(); err != nil {
@@ -128,7 +139,7 @@ func (p *Pipeline[Row]) Refresh() (changed bool, err error) {
 }
 
 // replicated returns the version of the file after the last group that has succeeded.
-func (p *Pipeline[Row]) replicated() uint64 {
+func (p *Pipeline) replicated() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.version
@@ -136,7 +147,7 @@ func (p *Pipeline[Row]) replicated() uint64 {
 
 // Drop forgets the groups that are done. The snapshot must have them, or be refreshed before its
 // next use.
-func (p *Pipeline[Row]) Drop() {
+func (p *Pipeline) Drop() {
 	for len(p.groups) > 0 && isClosed(p.groups[0].done) {
 		g := p.groups[0]
 		for _, page := range g.originals.pages {
@@ -150,7 +161,7 @@ func (p *Pipeline[Row]) Drop() {
 }
 
 // keep keeps the pages of a group that is done, if they are in the file and few, and frees the earlier ones.
-func (p *Pipeline[Row]) keep(g *group[Row]) {
+func (p *Pipeline) keep(g *group) {
 	if p.kept != nil {
 		p.kept.changes.close()
 		p.kept = nil
@@ -173,12 +184,12 @@ func isClosed(c <-chan struct{}) bool {
 }
 
 // Equals reports whether the pipeline has the same content as a snapshot of its file.
-func (p *Pipeline[Row]) Equals(s Snapshot) bool {
+func (p *Pipeline) Equals(s Snapshot) bool {
 	return len(p.groups) == 0 && p.File.Version() == s.Version()
 }
 
 // Broken reports whether a group has failed. The pipeline and its overlay must then be discarded.
-func (p *Pipeline[Row]) Broken() bool {
+func (p *Pipeline) Broken() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.failed
@@ -186,10 +197,10 @@ func (p *Pipeline[Row]) Broken() bool {
 
 // Add moves the committed pages of o, which lies on the pipeline, to the open group. rows are its
 // changed rows, or nil if they are unknown.
-func (p *Pipeline[Row]) Add(ctx context.Context, o *Overlay, rows []Row) (Ticket[Row], error) {
+func (p *Pipeline) Add(ctx context.Context, o *Overlay, rows []RowChange) (Ticket, error) {
 	switch {
 	case o.journal.Size() > 0:
-		return Ticket[Row]{}, errUnfinished
+		return Ticket{}, errUnfinished
 	case !o.Written() && o.count == p.Size():
 		return p.Last(), nil
 	case o.Large():
@@ -199,7 +210,7 @@ func (p *Pipeline[Row]) Add(ctx context.Context, o *Overlay, rows []Row) (Ticket
 	defer p.mu.Unlock()
 	g := p.open
 	if g == nil {
-		g = &group[Row]{ctx: context.WithoutCancel(ctx), done: make(chan struct{}), rows: []Row{},
+		g = &group{ctx: context.WithoutCancel(ctx), done: make(chan struct{}), rows: []RowChange{},
 			originals: savedPages{map[uint32][]byte{}, p.Size()}}
 		g.changes = NewOverlay(o.space)
 		g.changes.base = &g.originals
@@ -208,7 +219,7 @@ func (p *Pipeline[Row]) Add(ctx context.Context, o *Overlay, rows []Row) (Ticket
 		if number := uint32(block + 1); number <= g.originals.count && !g.changes.has(number) {
 			original := sparePages.Get().(*[Size]byte)[:]
 			if err := p.Page(number, original); err != nil {
-				return Ticket[Row]{}, err
+				return Ticket{}, err
 			}
 			g.originals.pages[number] = original
 		}
@@ -223,20 +234,20 @@ func (p *Pipeline[Row]) Add(ctx context.Context, o *Overlay, rows []Row) (Ticket
 	} else {
 		g.rows = nil
 	}
-	return Ticket[Row]{p: p, g: g, member: true}, nil
+	return Ticket{p: p, g: g, member: true}, nil
 }
 
 // proposeAlone replicates a large commit straight from its overlay, after all earlier ones. The
 // writer waits, as any later commit would have to. So nothing depends on the commit, and the pipeline
 // survives its refusal.
-func (p *Pipeline[Row]) proposeAlone(ctx context.Context, o *Overlay, rows []Row) (Ticket[Row], error) {
-	g := &group[Row]{done: make(chan struct{})}
+func (p *Pipeline) proposeAlone(ctx context.Context, o *Overlay, rows []RowChange) (Ticket, error) {
+	g := &group{done: make(chan struct{})}
 	defer close(g.done)
 	g.version, g.err = p.Last().Wait()
 	if g.err == nil {
 		g.version, g.err = p.Propose(ctx, g.version, o, rows)
 		if g.err != nil && p.Refused(g.err) {
-			return Ticket[Row]{}, g.err
+			return Ticket{}, g.err
 		}
 	}
 	p.mu.Lock()
@@ -246,15 +257,15 @@ func (p *Pipeline[Row]) proposeAlone(ctx context.Context, o *Overlay, rows []Row
 	} else {
 		p.failed = true
 	}
-	return Ticket[Row]{p: p, g: g, member: true}, nil
+	return Ticket{p: p, g: g, member: true}, nil
 }
 
 // Last returns a ticket for all that is in the pipeline now.
-func (p *Pipeline[Row]) Last() Ticket[Row] {
+func (p *Pipeline) Last() Ticket {
 	if n := len(p.groups); n > 0 {
-		return Ticket[Row]{p: p, g: p.groups[n-1]}
+		return Ticket{p: p, g: p.groups[n-1]}
 	}
-	return Ticket[Row]{version: p.replicated()}
+	return Ticket{version: p.replicated()}
 }
 
 // idlePages is the size up to which a finished group may stay in memory until the next write.
@@ -266,7 +277,7 @@ const gatherTime = 10 * time.Millisecond
 // gathers reports whether the open group g should wait for further commits. A log entry costs as
 // much as several transactions, so it waits until it has as many commits as are still coming: one
 // half of the clients then works while the other half waits for the disk.
-func (p *Pipeline[Row]) gathers(g *group[Row]) bool {
+func (p *Pipeline) gathers(g *group) bool {
 	wait := p.convoy.wait(g.commits)
 	if g.commits < p.Coming() {
 		wait = max(wait, gatherTime)
@@ -282,7 +293,7 @@ func (p *Pipeline[Row]) gathers(g *group[Row]) bool {
 }
 
 // hurry ends a group's wait for further commits.
-func (p *Pipeline[Row]) hurry(g *group[Row]) {
+func (p *Pipeline) hurry(g *group) {
 	p.mu.Lock()
 	g.due = true
 	p.mu.Unlock()
@@ -291,7 +302,7 @@ func (p *Pipeline[Row]) hurry(g *group[Row]) {
 
 // Flush proposes the open group, unless it waits for further commits or another is under way.
 // Whoever finishes that one proposes the next.
-func (p *Pipeline[Row]) Flush() {
+func (p *Pipeline) Flush() {
 	p.mu.Lock()
 	g, base, failed := p.open, p.version, p.failed
 	if g == nil || p.proposed != nil || p.gathers(g) {
@@ -332,19 +343,19 @@ func (p *Pipeline[Row]) Flush() {
 }
 
 // Ticket stands for a position in a pipeline.
-type Ticket[Row any] struct {
-	p       *Pipeline[Row]
-	g       *group[Row] // nil if the position is in the file already
-	member  bool        // the holder's changes are in g
-	version uint64      // if g is nil
+type Ticket struct {
+	p       *Pipeline
+	g       *group // nil if the position is in the file already
+	member  bool   // the holder's changes are in g
+	version uint64 // if g is nil
 }
 
 // Reached reports whether Wait would return at once.
-func (t Ticket[Row]) Reached() bool { return t.g == nil || isClosed(t.g.done) }
+func (t Ticket) Reached() bool { return t.g == nil || isClosed(t.g.done) }
 
 // Wait returns the file's version once all up to the position is replicated and applied. The error
 // is [ErrVersion] if the holder's work was certainly lost through no fault of its own.
-func (t Ticket[Row]) Wait() (version uint64, err error) {
+func (t Ticket) Wait() (version uint64, err error) {
 	if t.g == nil {
 		return t.version, nil
 	}

@@ -27,7 +27,7 @@ func (staleFile) Page(_ uint32, into []byte) error {
 
 // A page that one group removes and the next adds without writing it is empty.
 func TestRemovedPageDoesNotComeBack(t *testing.T) {
-	p := &Pipeline[int]{File: staleFile{}}
+	p := &Pipeline{File: staleFile{}}
 	o := NewOverlay(&spill.Space{Resident: 1, Disk: &spill.Disk{}, Take: func(int64) bool { return true }, Give: func(int64) {}})
 	page := make([]byte, Size)
 	for _, change := range []func(){func() { o.truncate(Size) }, func() { o.write(page, 2*Size) }} {
@@ -57,18 +57,18 @@ func TestGroupWaitsForComingCommits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var groups []int
-				p := &Pipeline[int]{File: emptyFile{}, Coming: func() int { return c.coming },
-					Propose: func(_ context.Context, base uint64, _ *Overlay, rows []int) (uint64, error) {
+				p := &Pipeline{File: emptyFile{}, Coming: func() int { return c.coming },
+					Propose: func(_ context.Context, base uint64, _ *Overlay, rows []RowChange) (uint64, error) {
 						groups = append(groups, len(rows))
 						return base + 1, nil
 					}}
-				began, last := time.Now(), Ticket[int]{}
-				for i := range c.commits {
+				began, last := time.Now(), Ticket{}
+				for range c.commits {
 					o := NewOverlay(&spill.Space{Resident: 1, Disk: &spill.Disk{}, Take: func(int64) bool { return true }, Give: func(int64) {}})
 					o.Rebase(Empty{}, 1, false)
 					o.write(make([]byte, Size), 0)
 					var err error
-					if last, err = p.Add(t.Context(), o, []int{i}); err != nil {
+					if last, err = p.Add(t.Context(), o, []RowChange{{}}); err != nil {
 						t.Fatal(err)
 					}
 					p.Flush()
@@ -110,8 +110,8 @@ func TestPagesOfLastCommitAreKept(t *testing.T) {
 		"lost to another":    {ErrVersion, 1, 1},
 	} {
 		file := &countedFile{}
-		p := &Pipeline[int]{File: file, Coming: func() int { return 0 },
-			Propose: func(context.Context, uint64, *Overlay, []int) (uint64, error) { return 1, test.failure }}
+		p := &Pipeline{File: file, Coming: func() int { return 0 },
+			Propose: func(context.Context, uint64, *Overlay, []RowChange) (uint64, error) { return 1, test.failure }}
 		o := NewOverlay(&spill.Space{Resident: 1, Disk: &spill.Disk{}, Take: func(int64) bool { return true }, Give: func(int64) {}})
 		o.Rebase(p, 1, false)
 		o.write(slices.Repeat([]byte{7}, Size), Size)
