@@ -11,21 +11,32 @@ import (
 // confirmations records which heartbeats each member has accepted. It is safe for concurrent use.
 type confirmations struct {
 	sent    atomic.Uint64 // numbers the heartbeats to all members
-	latest  sync.Map      // a confirmation for each hraft.ServerID
 	arrived broadcaster
+
+	mu     sync.Mutex
+	latest map[hraft.ServerID]confirmation
 }
 
 // confirmation is a heartbeat that a member has accepted.
 type confirmation struct{ term, number uint64 }
 
 func (c *confirmations) add(id hraft.ServerID, accepted confirmation) {
-	c.latest.Store(id, accepted)
+	c.mu.Lock()
+	if c.latest == nil {
+		c.latest = map[hraft.ServerID]confirmation{}
+	}
+	c.latest[id] = accepted
+	c.mu.Unlock()
+
 	c.arrived.wake()
 }
 
 // fromMajority reports whether a majority of the voters has accepted a heartbeat that leader sent in
 // term, with a number above after.
 func (c *confirmations) fromMajority(servers []hraft.Server, leader string, term, after uint64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
 	var voters, confirming int
 	for _, s := range servers {
 		if s.Suffrage != hraft.Voter {
@@ -33,8 +44,7 @@ func (c *confirmations) fromMajority(servers []hraft.Server, leader string, term
 		}
 		voters++
 
-		stored, _ := c.latest.Load(s.ID)
-		latest, _ := stored.(confirmation)
+		latest := c.latest[s.ID]
 		if string(s.ID) == leader || latest.term == term && latest.number > after {
 			confirming++
 		}

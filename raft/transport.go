@@ -60,8 +60,8 @@ type transport struct {
 
 	mu            sync.Mutex
 	lastHeartbeat map[hraft.ServerID]time.Time // time of the last successful heartbeat
+	failedAppends map[hraft.ServerID]uint64    // term of the latest append if that has failed
 
-	failedAppends sync.Map // by node, the term of its latest append if that has failed
 	confirmations confirmations
 }
 
@@ -75,7 +75,8 @@ func newTransport(p *port, isLeader func(hraft.ServerID) bool, checkCompatible, 
 	checkLeading func(uint64) error, checkCandidacy func() error) *transport {
 	cfg := p.cfg
 	t := &transport{port: p, consumer: make(chan hraft.RPC), isLeader: isLeader, checkCompatible: checkCompatible, prepare: prepare,
-		checkLeading: checkLeading, checkCandidacy: checkCandidacy, lastHeartbeat: map[hraft.ServerID]time.Time{}}
+		checkLeading: checkLeading, checkCandidacy: checkCandidacy,
+		lastHeartbeat: map[hraft.ServerID]time.Time{}, failedAppends: map[hraft.ServerID]uint64{}}
 	t.stop, t.cancel = context.WithCancel(context.Background())
 	logger := newLibraryLogger(cfg.Logger)
 	t.quick = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: outbound{p, laneQuick},
@@ -216,23 +217,37 @@ func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 	err := t.appends.AppendEntries(id, to, args, resp)
 	switch {
 	case err != nil:
-		t.failedAppends.Store(id, args.Term)
+		t.noteFailedAppend(id, args.Term)
 		t.awaitHeartbeat(id)
 	case !resp.Success && !resp.NoRetryBackoff && resp.Term <= args.Term:
 		// The follower could not store the entries, for example because its disk is full.
-		t.failedAppends.Store(id, args.Term)
+		t.noteFailedAppend(id, args.Term)
 		resp.NoRetryBackoff = true
 		t.pause(refusedPause)
 	default:
-		t.failedAppends.Delete(id)
+		t.forgetFailedAppend(id)
 	}
 	return err
 }
 
+func (t *transport) noteFailedAppend(id hraft.ServerID, term uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.failedAppends[id] = term
+}
+
+func (t *transport) forgetFailedAppend(id hraft.ServerID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.failedAppends, id)
+}
+
 // appendFailed reports whether the latest append to a node has failed, in the given term.
 func (t *transport) appendFailed(id hraft.ServerID, term uint64) bool {
-	failedIn, _ := t.failedAppends.Load(id)
-	return failedIn == term
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	failedIn, failed := t.failedAppends[id]
+	return failed && failedIn == term
 }
 
 // limitEntries returns the entries that fit into one RPC. The library continues after the last entry in
@@ -322,7 +337,7 @@ func (t *transport) InstallSnapshot(id hraft.ServerID, target hraft.ServerAddres
 		return err
 	}
 
-	t.failedAppends.Delete(id)
+	t.forgetFailedAppend(id)
 	err := t.sendState(id, target, args, resp, data)
 	if err != nil && !errors.Is(err, errNewerSnapshot) {
 		t.awaitHeartbeat(id)

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"trivet/internal/base/concurrent"
 	"trivet/storage"
 	"trivet/web/internal/htmlform"
 )
@@ -36,7 +36,7 @@ func (s *Shell) formKeyOf(r *http.Request, v *Visit, seen htmlform.Stamp) formKe
 
 // formLocks holds a lock for each form that is being saved at this node.
 type formLocks struct {
-	held sync.Map // from formKey to a channel that is closed on release
+	held concurrent.Map // from formKey to a channel that is closed on release
 }
 
 // lock waits until no other request saves the form.

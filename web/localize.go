@@ -5,17 +5,18 @@ import (
 	"html/template"
 	"io"
 	"regexp"
-	"sync"
 	"sync/atomic"
 	"text/template/parse"
+
+	"trivet/internal/base/concurrent"
 )
 
 // templateCache caches a copy of each page template for each language, with constants folded. Most
 // template actions are fixed texts, icons and asset URLs, and each would cost several reflective
 // calls. It is safe for concurrent use; simultaneous requests may each make the same copy.
 type templateCache struct {
-	parsers sync.Map // keyed by the placeholders of [Shell.LazyPage]
-	copies  sync.Map // from localizedKey to *template.Template
+	parsers concurrent.Map // keyed by the placeholders of [Shell.LazyPage]
+	copies  concurrent.Map // from localizedKey to *template.Template
 	made    atomic.Int64
 }
 

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"trivet/hosting"
 	"trivet/hosting/pace"
 	"trivet/hosting/proxy"
+	"trivet/internal/base/concurrent"
 	"trivet/storage"
 )
 
@@ -49,8 +49,8 @@ type Config struct {
 type Server struct {
 	cfg                Config
 	trusted, untrusted *http.Transport
-	lists              sync.Map // list by source
-	active             sync.Map // *atomic.Int32 by account
+	lists              concurrent.Map // list by source
+	active             concurrent.Map // *atomic.Int32 by account
 }
 
 // New returns a server.

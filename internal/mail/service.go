@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
 	"time"
 
+	"trivet/internal/base/concurrent"
 	"trivet/internal/base/work"
 	"trivet/internal/mail/emails"
 	"trivet/internal/mail/mailindex"
@@ -63,7 +63,7 @@ type Service struct {
 
 	addressesTo      func(ctx context.Context, account string) ([]string, error)
 	directoryVersion func() uint64
-	addresses        sync.Map // of cachedAddresses, by account id
+	addresses        concurrent.Map // of cachedAddresses, by account id
 
 	attempts map[int64]attempts // by outbox entry; only for sendDue
 }

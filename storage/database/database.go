@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"trivet/internal/base/barrier"
+	"trivet/internal/base/concurrent"
 	"trivet/internal/storage/spill"
 
 	"trivet/internal/storage/sqlhook"
@@ -101,7 +102,7 @@ type Database struct {
 
 	callers   callers
 	writer    writer
-	forwarded sync.Map       // the context.CancelFunc of each job of another node, by its ID
+	forwarded concurrent.Map // the context.CancelFunc of each job of another node, by its ID
 	newest    atomic.Uint64  // the last version that this node has produced
 	committer sync.WaitGroup // the goroutines that execute jobs; Close waits for them
 

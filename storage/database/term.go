@@ -2,9 +2,9 @@ package database
 
 import (
 	"context"
-	"sync"
 	"time"
 
+	"trivet/internal/base/concurrent"
 	"trivet/internal/storage/sqlhook"
 )
 
@@ -45,7 +45,7 @@ func (j *Job) isForOtherTerm(term uint64) bool { return j.Term != 0 && j.Term !=
 
 // commits is the set of commits that are under way. It is safe for concurrent use.
 type commits struct {
-	open sync.Map // its keys are channels, each closed at the end of one commit
+	open concurrent.Map // its keys are channels, each closed at the end of one commit
 }
 
 // begin registers a commit, for which [Engine.FinishCommits] waits until end is called.

@@ -3,9 +3,9 @@ package search
 import (
 	"cmp"
 	"slices"
-	"sync"
 	"unicode/utf8"
 
+	"trivet/internal/base/concurrent"
 	"trivet/storage/message"
 )
 
@@ -18,12 +18,12 @@ type Query struct {
 	Any    []Query
 	Not    bool // the field must lack Needle, with and without diacritics
 
-	cache *sync.Map // the bitmap of each *segment; see Once
+	cache *concurrent.Map // the bitmap of each *segment; see Once
 }
 
 // Once returns a query that evaluates each segment only once, for a search of many mailboxes.
 func (q Query) Once() Query {
-	q.cache = new(sync.Map)
+	q.cache = new(concurrent.Map)
 	return q
 }
 

@@ -3,8 +3,8 @@ package sql
 import (
 	"context"
 	"fmt"
-	"sync"
 
+	"trivet/internal/base/concurrent"
 	"trivet/internal/pgsql/dialect"
 	"trivet/storage/database"
 	"trivet/storage/engine"
@@ -45,7 +45,7 @@ func checkDialect(level int, op, name string) error {
 }
 
 // dialects caches the dialect of each database, which only its file records.
-type dialects struct{ known sync.Map } // of knownDialect, by the database's id
+type dialects struct{ known concurrent.Map } // of knownDialect, by the database's id
 
 type knownDialect struct {
 	name string

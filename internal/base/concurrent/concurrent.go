@@ -1,4 +1,4 @@
-// Package concurrent runs the parts of one request side by side.
+// Package concurrent runs the parts of one request side by side, and has a map that goroutines share.
 package concurrent
 
 import (

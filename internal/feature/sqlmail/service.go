@@ -8,9 +8,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
+	"trivet/internal/base/concurrent"
 	"trivet/internal/feature/sqlmail/state"
 	"trivet/internal/mail/submit"
 	"trivet/internal/pgsql/dialect"
@@ -49,8 +49,8 @@ type Config struct {
 type Service struct {
 	cfg     Config
 	state   *state.Store
-	wakes   sync.Map // of work.Signal, by workerKey
-	toIndex sync.Map // the databases whose outbox without [originColumn] has been written
+	wakes   concurrent.Map // of work.Signal, by workerKey
+	toIndex concurrent.Map // the databases whose outbox without [originColumn] has been written
 
 	maxSuppressions int
 }

@@ -7,11 +7,11 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"sync"
 	"sync/atomic"
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/concurrent"
 	"trivet/storage/engine"
 )
 
@@ -53,7 +53,7 @@ type Copies map[string]io.ReaderAt
 type restoring struct {
 	copies    atomic.Pointer[Copies]
 	replaying atomic.Bool
-	former    sync.Map // *location by message ID; nil means the packs
+	former    concurrent.Map // *location by message ID; nil means the packs
 }
 
 func (r *restoring) copyOf(o object) io.ReaderAt {

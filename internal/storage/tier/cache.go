@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"trivet/internal/base/concurrent"
 	"trivet/storage/engine"
 )
 
@@ -51,9 +52,9 @@ type extent struct {
 	object     string
 	start, end int64
 	path       string
-	element    *list.Element // nil once evicted
-	checked    sync.Map      // IDs of the messages whose records are intact
-	done       chan struct{} // closed when the download has ended
+	element    *list.Element  // nil once evicted
+	checked    concurrent.Map // IDs of the messages whose records are intact
+	done       chan struct{}  // closed when the download has ended
 	err        error
 }
 

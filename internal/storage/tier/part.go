@@ -2,11 +2,11 @@ package tier
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/singleflight"
 
+	"trivet/internal/base/concurrent"
 	"trivet/storage/engine"
 	"trivet/storage/search"
 )
@@ -19,9 +19,9 @@ type Store struct {
 	short  func() bool // reports whether disk space is low
 
 	connector atomic.Pointer[Connector]
-	buckets   sync.Map // Bucket by Destination
+	buckets   concurrent.Map // Bucket by Destination
 	cache     *cache
-	suspects  sync.Map // IDs of the objects that a read found missing or damaged
+	suspects  concurrent.Map // IDs of the objects that a read found missing or damaged
 	probing   singleflight.Group
 	restoring restoring
 
