@@ -52,8 +52,8 @@ type logStore struct {
 	truncated atomic.Bool
 	broken    error // if not nil, the WAL must be reopened before the next write
 
-	mu    sync.RWMutex // shared to use wal; exclusive to truncate or replace it
-	wal   *wal.WAL     // nil while it cannot be opened
+	mu    sync.RWMutex  // shared to use wal; exclusive to truncate or replace it
+	wal   writeAheadLog // nil while it cannot be opened
 	list  *segmentList
 	files *segments
 
@@ -65,6 +65,14 @@ type logStore struct {
 	appended    broadcaster   // wakes goroutines that wait for an entry
 	threshold   int64         // growth is signalled when grown reaches this
 	growth      chan struct{}
+}
+
+// writeAheadLog is a [wal.WAL]. The interface keeps the generic code inside it from being compiled
+// in each package that uses a [Node].
+type writeAheadLog interface {
+	hraft.LogStore
+	hraft.StableStore
+	Close() error
 }
 
 func openLog(cfg Config, m *markerStore, f *faults, stop context.Context) (*logStore, error) {
@@ -147,7 +155,7 @@ func (s *logStore) closeWAL() error {
 }
 
 // withWAL calls fn with the WAL, which is not replaced meanwhile.
-func (s *logStore) withWAL(fn func(*wal.WAL) error) error {
+func (s *logStore) withWAL(fn func(writeAheadLog) error) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.wal == nil {
@@ -202,7 +210,7 @@ func (s *logStore) IsMonotonic() bool { return true }
 
 // FirstIndex implements raft.LogStore.
 func (s *logStore) FirstIndex() (first uint64, err error) {
-	err = s.withWAL(func(w *wal.WAL) error { first, err = w.FirstIndex(); return err })
+	err = s.withWAL(func(w writeAheadLog) error { first, err = w.FirstIndex(); return err })
 	return first, err
 }
 
@@ -237,7 +245,7 @@ func (s *logStore) read(index uint64, entry *hraft.Log) error {
 	if s.recent.get(index, entry) {
 		return nil
 	}
-	if err := s.withWAL(func(w *wal.WAL) error { return w.GetLog(index, entry) }); err != nil {
+	if err := s.withWAL(func(w writeAheadLog) error { return w.GetLog(index, entry) }); err != nil {
 		return err
 	}
 	return s.format.decode(entry)
@@ -308,7 +316,7 @@ func (s *logStore) append(entries []*hraft.Log) error {
 	if err := s.failpoint(siteAppendBefore); err != nil {
 		return err
 	}
-	if err := s.withWAL(func(w *wal.WAL) error { return w.StoreLogs(s.format.encode(entries)) }); err != nil {
+	if err := s.withWAL(func(w writeAheadLog) error { return w.StoreLogs(s.format.encode(entries)) }); err != nil {
 		return err
 	}
 	return s.failpoint(siteAppendAfter)
@@ -426,7 +434,7 @@ func (s *logStore) DeleteRange(from, to uint64) error {
 func (s *logStore) superseded() bool {
 	mark := s.markers.last()
 	var entry hraft.Log
-	err := s.withWAL(func(w *wal.WAL) error { return w.GetLog(mark.Index, &entry) })
+	err := s.withWAL(func(w writeAheadLog) error { return w.GetLog(mark.Index, &entry) })
 	return err == nil && entry.Term != mark.Term
 }
 

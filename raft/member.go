@@ -10,7 +10,6 @@ import (
 	"time"
 
 	hraft "github.com/hashicorp/raft"
-	wal "github.com/hashicorp/raft-wal"
 )
 
 // membership polls the members for their status, and changes the configuration and the leader.
@@ -154,7 +153,7 @@ func (ms *membership) ageBehind(applied, newest uint64) time.Duration {
 
 	var entry hraft.Log
 	for i := max(first, applied+1); i <= newest; i++ {
-		err = ms.node.log.withWAL(func(w *wal.WAL) error { return w.GetLog(i, &entry) })
+		err = ms.node.log.withWAL(func(w writeAheadLog) error { return w.GetLog(i, &entry) })
 		if err != nil || entry.Type == hraft.LogCommand {
 			break
 		}

@@ -3,8 +3,6 @@ package raft
 import (
 	"encoding/binary"
 	"time"
-
-	wal "github.com/hashicorp/raft-wal"
 )
 
 // The stable store holds the term and the vote. The library panics if it cannot store a term, so a
@@ -69,7 +67,7 @@ func (s *logStore) set(key, value []byte) error {
 		return err
 	}
 
-	err := s.withWAL(func(w *wal.WAL) error { return w.Set(key, value) })
+	err := s.withWAL(func(w writeAheadLog) error { return w.Set(key, value) })
 	if err != nil {
 		s.broken = err
 		return err
@@ -89,12 +87,12 @@ func (s *logStore) SetUint64(key []byte, value uint64) error {
 
 // Get implements raft.StableStore.
 func (s *logStore) Get(key []byte) (value []byte, err error) {
-	err = s.withWAL(func(w *wal.WAL) error { value, err = w.Get(key); return err })
+	err = s.withWAL(func(w writeAheadLog) error { value, err = w.Get(key); return err })
 	return value, err
 }
 
 // GetUint64 implements raft.StableStore; it is 0 for a key that was never set.
 func (s *logStore) GetUint64(key []byte) (value uint64, err error) {
-	err = s.withWAL(func(w *wal.WAL) error { value, err = w.GetUint64(key); return err })
+	err = s.withWAL(func(w writeAheadLog) error { value, err = w.GetUint64(key); return err })
 	return value, err
 }
