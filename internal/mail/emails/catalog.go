@@ -5,16 +5,14 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tidwall/btree"
-
 	"trivet/internal/mail/mailindex"
 )
 
 // catalog holds the emails of a view in copy-on-write B-trees, so a change costs the size of its
 // thread and readers need no lock.
 type catalog struct {
-	emails    *btree.BTreeG[*Email]
-	threads   *btree.BTreeG[thread]
+	emails    sortedSet[*Email]
+	threads   sortedSet[thread]
 	lists     map[int64]*list // by mailbox, and everywhere
 	trash     int64           // the mailbox whose unread threads are counted apart
 	spellings spellings
@@ -30,18 +28,14 @@ type thread struct {
 
 // list holds the emails of a mailbox, oldest first.
 type list struct {
-	emails                *btree.BTreeG[*Email]
-	heads                 *btree.BTreeG[*Email] // the newest of each thread
+	emails                sortedSet[*Email]
+	heads                 sortedSet[*Email] // the newest of each thread
 	unread, unreadThreads int
 }
 
-func newTree[T any](less func(a, b T) bool) *btree.BTreeG[T] {
-	return btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
-}
-
 func newCatalog(trash int64) *catalog {
-	return &catalog{newTree(func(a, b *Email) bool { return a.ID < b.ID }),
-		newTree(func(a, b thread) bool { return a.id < b.id }), map[int64]*list{}, trash, spellings{}}
+	return &catalog{newSortedSet(func(a, b *Email) bool { return a.ID < b.ID }),
+		newSortedSet(func(a, b thread) bool { return a.id < b.id }), map[int64]*list{}, trash, newSpellings()}
 }
 
 func (c *catalog) list(mailbox int64) *list {
@@ -49,7 +43,7 @@ func (c *catalog) list(mailbox int64) *list {
 		return l
 	}
 	older := func(a, b *Email) bool { return oldestFirst(a, b) < 0 }
-	return &list{emails: newTree(older), heads: newTree(older)}
+	return &list{emails: newSortedSet(older), heads: newSortedSet(older)}
 }
 
 // Email returns the email with an id, or nil.
@@ -80,8 +74,8 @@ func (c *catalog) with(items []mailindex.Item) *catalog {
 		return cmp.Or(cmp.Compare(a.Content, b.Content), comparePlaces(a.Place, b.Place))
 	})
 	items = slices.Compact(items)
-	r := revision{catalog: &catalog{c.emails.Copy(), c.threads.Copy(), maps.Clone(c.lists), c.trash,
-		spellings{*c.spellings.Copy()}},
+	r := revision{catalog: &catalog{copySet(c.emails), copySet(c.threads), maps.Clone(c.lists), c.trash,
+		spellings{copyMap(c.spellings.sortedMap)}},
 		copied: map[int64]bool{}, joining: map[string][]*Email{}}
 	for _, it := range items {
 		r.spellings.learn(it.Keywords)
@@ -113,7 +107,7 @@ type revision struct {
 func (r *revision) writable(mailbox int64) *list {
 	if !r.copied[mailbox] {
 		l := *r.list(mailbox)
-		l.emails, l.heads = l.emails.Copy(), l.heads.Copy()
+		l.emails, l.heads = copySet(l.emails), copySet(l.heads)
 		r.lists[mailbox], r.copied[mailbox] = &l, true
 	}
 	return r.lists[mailbox]
@@ -142,7 +136,7 @@ func (r *revision) touch(id string, joining ...*Email) {
 }
 
 // put adds an email to a tree if n is 1, and removes it if n is -1.
-func put(tree *btree.BTreeG[*Email], e *Email, n int) {
+func put(tree sortedSet[*Email], e *Email, n int) {
 	if n > 0 {
 		tree.Load(e) // like Set, but faster at the end
 	} else {

@@ -28,7 +28,7 @@ type Editor struct {
 // Edit returns an editor. If conditional is set, its first change is applied only while a topic has
 // the state that it has in the view; otherwise that change fails with [ErrStateMismatch].
 func (v *View) Edit(of Topic, conditional bool) *Editor {
-	return &Editor{View: v, topic: of, required: conditional, oldState: v.State(of)}
+	return &Editor{View: v, topic: of, required: conditional, oldState: v.State(of), spellings: newSpellings()}
 }
 
 // States returns the states before and after the editor's changes. The first is empty if the changes

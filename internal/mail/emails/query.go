@@ -6,8 +6,6 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/tidwall/btree"
-
 	"trivet/internal/mail/filter"
 )
 
@@ -27,7 +25,7 @@ type sequence interface {
 
 // byDate is a sequence that a catalog maintains.
 type byDate struct {
-	tree       *btree.BTreeG[*Email]
+	tree       sortedSet[*Email]
 	descending bool
 }
 

@@ -5,29 +5,28 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/tidwall/btree"
-
 	"trivet/internal/base/memory"
 )
 
 // ranking holds emails in an order other than by date, in copy-on-write B-trees.
 type ranking struct {
 	compare func(a, b *row) int
-	all     *btree.BTreeG[*row]
-	heads   *btree.BTreeG[*row]        // the first of each thread
-	threads *btree.Map[string, []*row] // each in order
+	all     sortedSet[*row]
+	heads   sortedSet[*row]           // the first of each thread
+	threads sortedMap[string, []*row] // each in order
 	bytes   int64
 }
 
 func newRanking(orders []Order) *ranking {
 	compare := rowOrder(orders)
 	less := func(a, b *row) bool { return compare(a, b) < 0 }
-	return &ranking{compare: compare, all: newTree(less), heads: newTree(less), threads: &btree.Map[string, []*row]{}}
+	return &ranking{compare: compare, all: newSortedSet(less), heads: newSortedSet(less),
+		threads: newSortedMap[string, []*row]()}
 }
 
 // without returns a copy that lacks some threads. It must not run twice at a time on one ranking.
 func (k *ranking) without(threads []string) *ranking {
-	k = &ranking{k.compare, k.all.Copy(), k.heads.Copy(), k.threads.Copy(), k.bytes}
+	k = &ranking{k.compare, copySet(k.all), copySet(k.heads), copyMap(k.threads), k.bytes}
 	for _, id := range threads {
 		rows, _ := k.threads.Delete(id)
 		for _, r := range rows {
@@ -65,7 +64,7 @@ func (k *ranking) add(ctx context.Context, v *View, emails []*Email, orders []Or
 // ranked is the sequence of one of a ranking's trees.
 type ranked struct {
 	*ranking
-	tree *btree.BTreeG[*row]
+	tree sortedSet[*row]
 	view *View
 }
 

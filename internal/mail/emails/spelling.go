@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"trivet/internal/mail/mailindex"
 )
 
 // spellings maps keywords in lower case, as JMAP has them, to the case in which IMAP shows them. The
 // case matters for labels: "B&APw-ro" is "Büro" in modified UTF-7, and "b&apw-ro" is not.
-type spellings struct{ btree.Map[string, string] }
+type spellings struct{ sortedMap[string, string] }
+
+func newSpellings() spellings { return spellings{newSortedMap[string, string]()} }
 
 // learn records the first spelling of each of some keywords, which are separated by spaces.
 func (s *spellings) learn(keywords string) {

@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"trivet/internal/mail/mailindex"
 	"trivet/internal/mail/mailindex/edit"
 	"trivet/storage"
@@ -18,12 +16,13 @@ type treePlan struct {
 	*View
 	plan   *mailindex.Edit
 	paths  map[int64]string // of the mailboxes that the view has
-	byPath btree.Map[string, int64]
+	byPath sortedMap[string, int64]
 	byUse  map[storage.SpecialUse]int64
 }
 
 func (v *View) planTree(plan *mailindex.Edit) *treePlan {
-	p := &treePlan{View: v, plan: plan, paths: map[int64]string{}, byUse: map[storage.SpecialUse]int64{}}
+	p := &treePlan{View: v, plan: plan, paths: map[int64]string{},
+		byPath: newSortedMap[string, int64](), byUse: map[storage.SpecialUse]int64{}}
 	for _, b := range v.Mailboxes {
 		p.paths[b.ID] = b.Path
 		p.byPath.Load(b.Path, b.ID)

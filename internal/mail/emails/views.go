@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync"
 
-	"github.com/tidwall/btree"
-
 	"trivet/internal/mail/find"
 	"trivet/internal/mail/mailindex"
 )
@@ -25,7 +23,7 @@ type Views struct {
 
 	mu            sync.Mutex
 	slots         map[viewKey]*slot
-	byUse         btree.Map[uint64, *slot]
+	byUse         sortedMap[uint64, *slot]
 	clock         uint64
 	weight, limit int
 }
@@ -44,7 +42,8 @@ type slot struct {
 
 // NewViews returns an empty cache.
 func NewViews(index *mailindex.Index, store find.Store) *Views {
-	return &Views{index: index, store: store, slots: map[viewKey]*slot{}, limit: maxWeight}
+	return &Views{index: index, store: store, slots: map[viewKey]*slot{}, limit: maxWeight,
+		byUse: newSortedMap[uint64, *slot]()}
 }
 
 // View returns what a user may read of an account now, or [ErrNoAccount] if that is nothing.
