@@ -51,7 +51,13 @@ func (r Request) Rows(slice any) (page any, more bool) {
 // Apply returns result with r applied to it if it is a slice, or to its slice fields if it is a
 // struct.
 func Apply[T any](r Request, result T) T {
-	v := reflect.ValueOf(&result).Elem()
+	r.apply(&result)
+	return result
+}
+
+// apply is the part of [Apply] that need not be compiled for each type. result is a pointer.
+func (r Request) apply(result any) {
+	v := reflect.ValueOf(result).Elem()
 	lists := []reflect.Value{v}
 	for i := 0; v.Kind() == reflect.Struct && i < v.NumField(); i++ {
 		lists = append(lists, v.Field(i))
@@ -63,7 +69,6 @@ func Apply[T any](r Request, result T) T {
 			list.Set(reflect.ValueOf(page))
 		}
 	}
-	return result
 }
 
 // maxDepth limits how many rows of a log, such as the greylist, are paged and searched.

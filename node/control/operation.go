@@ -16,6 +16,10 @@ type Operation func(ctx context.Context, body []byte) (any, error)
 
 // Op adapts a typed function to an [Operation]. Lists in the result are paged as the context
 // requests.
+//
+// Inlining would compile its closure several times for each [Spec], in each package that uses one.
+//
+//go:noinline
 func Op[In, Out any](do func(ctx context.Context, in In) (Out, error)) Operation {
 	return func(ctx context.Context, body []byte) (any, error) {
 		var in In
@@ -28,6 +32,8 @@ func Op[In, Out any](do func(ctx context.Context, in In) (Out, error)) Operation
 }
 
 // PagedOp is like [Op] for a function that does its own searching and paging.
+//
+//go:noinline
 func PagedOp[In, Out any](do func(context.Context, In, paging.Request) (Out, error)) Operation {
 	return func(ctx context.Context, body []byte) (any, error) {
 		page := paging.From(ctx)
