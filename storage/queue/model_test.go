@@ -27,7 +27,7 @@ type queueModel struct {
 	queued     int
 	recipients map[int64]*queuedModel
 	leased     uint64 // the last token
-	seen       map[queue.OldLease]time.Duration
+	seen       map[seenLease]time.Duration
 }
 
 // queueNode is a node's own view, which may include leases that it has lost.
@@ -183,12 +183,12 @@ func (m *queueModel) Renew(t *rapid.T) {
 func (m *queueModel) Expire(t *rapid.T) {
 	m.t = t
 	uptime := m.clock.Uptime()
-	seen := map[queue.OldLease]time.Duration{}
+	seen := map[seenLease]time.Duration{}
 	over := map[uint64]bool{}
 
 	m.must(m.f.Engine().Read(context.Background(), func(c *engine.Conn) error {
 		return c.Rows("SELECT token, expires FROM queue_lease", func(st *sqlite.Stmt) bool {
-			l := queue.OldLease{st.ColumnInt64(0), st.ColumnInt64(1)}
+			l := seenLease{st.ColumnInt64(0), st.ColumnInt64(1)}
 			since, known := m.seen[l]
 			if !known {
 				since = uptime
@@ -315,3 +315,6 @@ func TestQueueModel(t *testing.T) {
 		}
 	})
 }
+
+// seenLease identifies a lease until it is renewed.
+type seenLease struct{ Token, Expires int64 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"trivet/storage"
+	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/queue"
 	"trivet/storage/storagetest"
@@ -54,7 +55,7 @@ func TestOutboundIsChecked(t *testing.T) {
 		"no domain": f.Outbound(1, "bob"),
 		"control":   f.Outbound(1, "b\rob@example.net"),
 		"bracket":   f.Outbound(1, "bob@example.net>x"),
-		"long":      f.Outbound(1, strings.Repeat("b", queue.MaxRecipient)+"@example.net"),
+		"long":      f.Outbound(1, strings.Repeat("b", directory.MaxRecipient)+"@example.net"),
 		"too many":  f.Outbound(1, many...),
 		"nobody":    f.Outbound(1),
 		"long ORCPT": func() queue.Delivery {

@@ -10,12 +10,14 @@ import (
 	"trivet/storage/storagetest"
 )
 
+const maxRowBytes = 4096
+
 func TestSenderCounts(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := t.Context()
 	f.Must(f.CountSenders(ctx, []report.SenderCount{{10, "a.example", "x", 2},
 		{10, "a.example", "y", 5}, {11, "a.example", "x", 1}, {11, "b.example", "x", 1},
-		{10, "a.example", strings.Repeat("x", report.MaxSenderRow+1), 1}}))
+		{10, "a.example", strings.Repeat("x", maxRowBytes+1), 1}}))
 	f.Must(f.CountSenders(ctx, []report.SenderCount{{10, "a.example", "x", 4}}))
 	domains := func(before int64) string {
 		t.Helper()

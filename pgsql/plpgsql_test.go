@@ -1,4 +1,4 @@
-package plpgsql_test
+package pgsql_test
 
 import (
 	"context"
@@ -12,32 +12,33 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// These tests cover the decisions that keep or lose rows. pgsql/testdata/postgresql compares the
+// These tests cover the decisions of PL/pgSQL that keep or lose rows. testdata/postgresql compares the
 // whole language with PostgreSQL.
 
-type database struct {
+// oneTable is a database with the table t.
+type oneTable struct {
 	*storagetest.Fixture
 	owner storage.Account
 }
 
-func newDatabase(t *testing.T) database {
+func newOneTable(t *testing.T) oneTable {
 	f := storagetest.NewFixture(t)
 	server := pgwire.New(pgwire.Config{Databases: f.Store})
 	t.Cleanup(func() { server.Shutdown(context.Background()) })
 	f.SetSQLTranslator(server.Translate)
-	d := database{f, f.AddAccount("ann@example.org")}
+	d := oneTable{f, f.AddAccount("ann@example.org")}
 	f.Must(storagetest.ErrorOf(f.CreateDatabaseIn(t.Context(), "postgresql", "test", d.owner.Address, 0)))
 	d.exec("CREATE TABLE t (n int PRIMARY KEY)")
 	return d
 }
 
-func (d database) exec(sql string) {
+func (d oneTable) exec(sql string) {
 	d.T.Helper()
 	d.MustSQL(d.owner, "test", sql)
 }
 
 // outcome runs a statement, and returns its SQLSTATE, if it fails, and the rows of t.
-func (d database) outcome(user storage.Account, sql string) string {
+func (d oneTable) outcome(user storage.Account, sql string) string {
 	var words []string
 	_, err := d.SQL(user, "test", sql)
 	if e, ok := errors.AsType[*storage.SQLError](err); ok {
@@ -54,7 +55,7 @@ func (d database) outcome(user storage.Account, sql string) string {
 }
 
 func TestWhichWritesRemain(t *testing.T) {
-	d := newDatabase(t)
+	d := newOneTable(t)
 	d.exec("CREATE PROCEDURE put(v int) LANGUAGE sql AS 'INSERT INTO t VALUES (v)'")
 	for _, c := range []struct{ body, want string }{
 		{"CALL put(1); RAISE EXCEPTION 'no';", "P0001"},
@@ -89,7 +90,7 @@ func TestWhichWritesRemain(t *testing.T) {
 }
 
 func TestTriggerDecidesOnEachRow(t *testing.T) {
-	d := newDatabase(t)
+	d := newOneTable(t)
 	d.exec(`CREATE FUNCTION guard() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 		IF TG_OP = 'DELETE' AND OLD.n = 10 OR NEW.n = 2 THEN RETURN NULL;
 		ELSIF TG_OP = 'DELETE' THEN RETURN OLD;
@@ -111,7 +112,7 @@ func TestTriggerDecidesOnEachRow(t *testing.T) {
 }
 
 func TestReaderCannotWriteThroughCode(t *testing.T) {
-	d := newDatabase(t)
+	d := newOneTable(t)
 	reader := d.AddAccount("bob@example.org")
 	d.Must(storagetest.ErrorOf(d.GrantDatabase(t.Context(), "test", reader.Address, "read")))
 	for _, write := range []string{"INSERT INTO t VALUES (1)", "EXECUTE 'INSERT INTO t VALUES (1)'"} {
