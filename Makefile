@@ -2,14 +2,15 @@
 
 GO      ?= go
 PREFIX  ?= /usr/local
-LDFLAGS := -w -X main.stamp=$(shell packaging/stamp) $(if $(VERSION),-X main.release=$(VERSION))
+LDFLAGS := -s -w -X main.stamp=$(shell packaging/stamp) $(if $(VERSION),-X main.release=$(VERSION))
 # One set of flags for all, so that what one target has compiled the next one uses. Tables for
 # debuggers would take a fifth of the compiler's time; stack traces and profiles do not need them.
 FLAGS   := -trimpath -buildvcs=false -gcflags=all=-dwarf=false
 export GOFLAGS := $(strip $(filter-out $(FLAGS) -buildvcs=%,$(shell $(GO) env GOFLAGS)) $(FLAGS))
 export CGO_ENABLED := 0
 # The compiler and the linters may use more memory, and then collect garbage less often.
-TOOL := GOGC=400 GOMEMLIMIT=3GiB $(GO)
+MORE_MEMORY := GOGC=400 GOMEMLIMIT=3GiB
+TOOL := $(MORE_MEMORY) $(GO)
 
 .PHONY: help help-all run build check test test-all test-release lint vuln install package reference doc clean
 .NOTPARALLEL:
@@ -23,21 +24,23 @@ run: build ## build it and run a throw-away appliance with sample mail
 	bin/trivet demo
 
 build: ## build bin/trivet
-	$(TOOL) build -ldflags '$(LDFLAGS)' -o bin/trivet ./cmd/trivet
+	@$(MORE_MEMORY) packaging/build $(GO) -ldflags '$(LDFLAGS)' -o bin/trivet ./cmd/trivet
 
 check: vet ## gofmt, go vet and the short tests that a change affects
 	@$(REPORT) $(GO) test -json -vet=off -short -p $(JOBS) $(PACKAGES)
 
-test: ## test the packages and the main jobs of the binary; needs only Go
-	$(info Building and testing. The first run compiles for several minutes.)
-	@$(REPORT) -record bin/skipped $(MAKE) -s test-events
+test: build ## test the main jobs of the binary, and the packages on their paths; needs only Go
+	$(info Testing. The first run compiles the tests too, for a few minutes.)
+	@$(SHORT_TEST) ./test $(CORE)
+	@echo 'Left out: the packages of the webmail, calendars, sites, applications, JMAP, backups and the other features.'
+	@echo '"make test-rest" tests those, and also needs only Go. "make test-all" adds the skipped tests and the system tests.'
 
-test-all: test lint test-slow test-system test-race ## also linters, outside clients, browsers, upgrades, faults and races
+test-all: test test-rest lint test-slow test-system test-race ## also the other packages, linters, outside clients, browsers, upgrades, faults and races
 
 test-release: ## on a throw-away Debian: what a release must pass besides .ci/run; STAGES chooses some
 	@.ci/release $(or $(STAGES),$(RELEASE_STAGES))
 
-lint: vet ## gofmt, go vet, the JavaScript checks and staticcheck
+lint: vet ## gofmt, go vet, staticcheck, and the checks of JavaScript and workflows
 	@$(STRICT) $(TEST) -json ./test/lint
 	$(TOOL) tool staticcheck ./...
 	staticcheck=$$($(GO) tool -n staticcheck) && cd packaging && $$staticcheck

@@ -1,16 +1,22 @@
 # The stages of `make test-all`. Each test belongs to one of them by its directory:
 #
-#   ./test, PACKAGES   test; a test that it skips runs in test-slow (raft: in test-race)
+#   ./test, CORE       test
+#   other PACKAGES     test-rest; a test that these two skip runs in test-slow (raft: in test-race)
 #   ./packaging        test-slow
 #   ./test/lint        lint
 #   AREAS              test-system
 #
 # They omit the tests that deferred.txt gives to a stage of `make test-release`.
 
-.PHONY: vet test-events test-slow test-system test-race precompile
+.PHONY: vet test-rest test-slow test-system test-race precompile
 
 AREAS    := compat bench apps sql mail web cluster
 PACKAGES  = $(filter-out trivet/test $(addprefix trivet/test/,lint $(AREAS)),$(shell $(GO) list -e ./...))
+# The paths of a message and of a query, as docs/architecture.md describes them. The slowest packages
+# come first, so that no core is idle at the end.
+CORE     := $(addprefix ./,storage/engine pgwire/... pgsql/... smtp/... storage/database storage/sql imap raft \
+	internal/mail internal/mail/submit web/sql auth storage/mailbox storage/directory storage/queue storage/message \
+	spam/... spf/... internal/pgsql/... internal/storage/pages internal/mail/sieve rule imap/wire dns)
 # Tests wait about half of their time, so two run on each core.
 JOBS     ?= $(shell echo $$((2 * $$(nproc 2>/dev/null || echo 2))))
 
@@ -44,16 +50,15 @@ vet: ## gofmt and go vet
 	$(TOOL) vet ./...
 	$(TOOL) -C packaging vet
 
-# The smallest packages go first, so that results appear before the whole tree is compiled.
-test-events:
-	$(TEST) -json -short ./internal/base/...
-	@echo 'Building bin/trivet.' && $(MAKE) build
-	$(TEST) -json -short -p $(JOBS) ./test $(filter-out trivet/internal/base/%,$(PACKAGES))
+SHORT_TEST = $(REPORT) -record bin/skipped-by-$@ $(TEST) -json -short -p $(JOBS)
 
-# remaining returns the packages (1) or the names (2) of the tests that test skipped and test-race omits.
-remaining = $(sort $(shell awk '$$1 != "trivet/raft" {sub("/.*", "", $$2); print $$$1}' bin/skipped))
+test-rest: build ## the short tests of the packages that test leaves out; needs only Go
+	@$(SHORT_TEST) $(filter-out $(shell $(GO) list -e $(CORE)),$(PACKAGES))
 
-test-slow: test ## the packages' tests that are slow or need outside programs
+# remaining returns the packages (1) or the names (2) of the tests that were skipped and that test-race omits.
+remaining = $(sort $(shell awk '$$1 != "trivet/raft" {sub("/.*", "", $$2); print $$$1}' bin/skipped-by-test bin/skipped-by-test-rest))
+
+test-slow: test test-rest ## the packages' tests that are slow or need outside programs
 	@$(STRICT) $(TEST) -json -p $(JOBS) -run $(call exactly,$(call remaining,2)) $(SKIP_DEFERRED) $(call remaining,1)
 	@$(STRICT) $(PACKAGING_TEST) $(SKIP_DEFERRED)
 

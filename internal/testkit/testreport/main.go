@@ -3,7 +3,7 @@
 //
 //	testreport [-v] [-allow FILE] [-record FILE] [-times FILE] COMMAND [ARGUMENT...]
 //
-// Output that is not an event of go test is passed on, so COMMAND may be make. With -allow, a
+// Output that is not an event of go test is passed on. With -allow, a
 // skipped test that FILE does not name fails the run. FILE has a package and a test on each line,
 // such as "trivet/test/bench TestBenchSQL"; # starts a comment. -record writes the skipped tests
 // in the same form, so that a later run can make up for them. -times appends the seconds, the
