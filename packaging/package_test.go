@@ -130,3 +130,13 @@ func shell(t *testing.T, dir, script string, wrapper ...string) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 }
+
+// needPrograms skips the test unless the programs are installed.
+func needPrograms(t *testing.T, programs ...string) {
+	t.Helper()
+	for _, program := range programs {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skipf("needs %s: apt install %[1]s", program)
+		}
+	}
+}

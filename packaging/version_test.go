@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -44,11 +43,7 @@ const ascending = `
 
 // TestVersionsAscend has dpkg and rpm order the releases, later builds, and the next release.
 func TestVersionsAscend(t *testing.T) {
-	for _, program := range []string{"git", "dpkg", "rpm"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("needs %s: apt install %[1]s", program)
-		}
-	}
+	needPrograms(t, "git", "dpkg", "rpm")
 
 	builds := versionsOfBuilds(t)
 	next, _, _ := strings.Cut(builds[0], "-")

@@ -1,4 +1,4 @@
-// Package lint checks the JavaScript of the repository and its list of deferred tests, for `make lint`.
+// Package lint checks the JavaScript, the workflows and the lists of tests, for `make lint`.
 package lint
 
 import (

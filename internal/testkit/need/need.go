@@ -52,8 +52,9 @@ var debianPackages = map[string]string{
 
 // otherSources says how to get the programs that Debian does not have.
 var otherSources = map[string]string{
-	"rqlited":   "set TRIVET_BENCH_RQLITED to rqlite's server",
-	"versitygw": "go install github.com/versity/versitygw/cmd/versitygw@v1.8.0",
+	"actionlint": "go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12",
+	"rqlited":    "set TRIVET_BENCH_RQLITED to rqlite's server",
+	"versitygw":  "go install github.com/versity/versitygw/cmd/versitygw@v1.8.0",
 }
 
 // Missing skips the test because it lacks what; remedy says how to provide it.
