@@ -13,7 +13,7 @@ import (
 	"trivet/storage"
 )
 
-// This file finds out how a deployment widens access, compared with the one that it replaces.
+// This file finds out how a deployment or a change of settings widens access to an environment.
 
 // CheckAccess returns a note for each way in which a deployment is more open than the current one
 // of an environment. Unless the switch is a rollback, it fails if files would bypass the
@@ -21,51 +21,101 @@ import (
 func (s *Server) CheckAccess(
 	ctx context.Context, site *storage.Site, environment string, next *Deployment, rollback bool,
 ) (notes []string, err error) {
-	e := s.table(ctx).environment(site.ID, environment)
-	if e == nil {
-		return nil, nil
+	old, err := s.currentGuards(ctx, site.ID, environment)
+	if old == nil {
+		return notCompared(err), nil
 	}
-	current, err := e.load(ctx, 0)
-	if err != nil { // a damaged deployment must stay replaceable
-		return []string{"access was not compared with the previous deployment: " + err.Error()}, nil
-	}
-	if files := next.exposedByDefault(current.Deployment); files != nil && !rollback {
+
+	if files := next.exposedByDefault(old.deployment); files != nil && !rollback {
 		return nil, fmt.Errorf("the application could no longer guard %s, because assets are served "+
 			"first by default; in wrangler's configuration, set assets.run_worker_first to true to "+
 			"keep the guard, or to false to make the files public", someOf(files))
 	}
-	for _, change := range next.widenings(current.Deployment, e.MainHost()) {
-		notes = append(notes, "access is wider: "+change)
-	}
-	return notes, nil
+	return widenings(*old, guards{next, old.siteRules, old.environment}), nil
 }
 
-// widenings describes the restrictions of an older deployment that d lacks.
-func (d *Deployment) widenings(old *Deployment, host string) (changes []string) {
+// CheckChange is like [Server.CheckAccess] for a change of settings that is about to be stored.
+func (s *Server) CheckChange(ctx context.Context, environment string, change storage.SiteChange) []string {
+	if change.Rules == nil && change.Environment != environment {
+		return nil
+	}
+
+	old, err := s.currentGuards(ctx, change.Site, environment)
+	if old == nil {
+		return notCompared(err)
+	}
+
+	next, err := old.after(change)
+	if err != nil {
+		return notCompared(err)
+	}
+	return widenings(*old, next)
+}
+
+// notCompared turns an error, if any, into a note, because a damaged site must stay changeable.
+func notCompared(err error) []string {
+	if err == nil {
+		return nil
+	}
+	return []string{"access was not compared with the previous state: " + err.Error()}
+}
+
+// widenings describes the restrictions of old that next lacks.
+func widenings(old, next guards) (notes []string) {
+	var changes []string
+	switch {
+	case old.access() != accessPublic && next.access() == accessPublic:
+		changes = append(changes, "every path is now public")
+	case !old.environment.Public && next.environment.Public:
+		changes = append(changes, "visitors no longer need a role")
+	}
+	if old.deployment.App != "" && next.deployment.App == "" {
+		changes = append(changes, "this deployment has no application, unlike the previous one")
+	}
+
+	for _, change := range slices.Concat(changes, exposedFiles(old, next), relaxedRules(old, next)) {
+		notes = append(notes, "access is wider: "+change)
+	}
+	return notes
+}
+
+// exposedFiles names the files that lose a guard, for each kind of guard.
+func exposedFiles(old, next guards) (changes []string) {
 	report := func(what string, files []string) {
 		if files != nil {
 			changes = append(changes, what+": "+someOf(files))
 		}
 	}
-	if old.App != "" && d.App == "" {
-		changes = append(changes, "this deployment has no application, unlike the previous one")
-	}
-	report("now served without running the application", d.exposed(old, (*Deployment).behindApp))
-	report("no longer hidden by _redirects", d.exposed(old, func(in *Deployment, f *static.File) bool {
-		return in.behindRedirect(host, f)
-	}))
-	report("no longer under a rule of site.toml", d.exposed(old, func(in *Deployment, f *static.File) bool {
-		return slices.ContainsFunc(in.Config.Rules, func(r *rules.Rule) bool { return restricts(r, f) })
-	}))
-	report("not served before", d.newlyServed(old))
-	for _, rule := range old.Config.Rules {
-		if keys := rule.RelaxedIn(d.Config); keys != nil {
-			changes = append(changes, fmt.Sprintf("site.toml drops or relaxes %s for %q",
-				strings.Join(keys, " and "), cmp.Or(rule.Path, "/*")))
-		}
-	}
+
+	was, d := old.deployment, next.deployment
+	report("now served without running the application", d.exposed(was, was.behindApp, d.behindApp))
+	report("no longer hidden by _redirects", d.exposed(was, old.behindRedirect, next.behindRedirect))
+	report("no longer hidden by a proxy", d.exposed(was, old.behindUpstream, next.behindUpstream))
+	report("no longer under a rule", d.exposed(was, old.behindRule, next.behindRule))
+	report("not served before", d.newlyServed(was))
 	return changes
 }
+
+// relaxedRules names the restrictions of old that neither the site's rules nor site.toml keep in next.
+func relaxedRules(old, next guards) (changes []string) {
+	kept := &rules.Config{Rules: slices.Concat(next.siteRules, next.deployment.Config.Rules)}
+	report := func(list []*rules.Rule, format string) {
+		for _, rule := range list {
+			if keys := rule.RelaxedIn(kept); keys != nil {
+				changes = append(changes, fmt.Sprintf(format, strings.Join(keys, " and "), pathOf(rule)))
+			}
+		}
+	}
+
+	report(old.siteRules, "the site's rules drop or relax %s for %q; "+
+		"new rules replace all earlier ones, so repeat what should stay")
+	report(old.deployment.Config.Rules, "site.toml drops or relaxes %s for %q")
+	return changes
+}
+
+const allPaths = "/*"
+
+func pathOf(rule *rules.Rule) string { return cmp.Or(rule.Path, allPaths) }
 
 // behindApp reports whether the application gets the requests for a file, and so may guard it.
 func (d *Deployment) behindApp(file *static.File) bool {
@@ -84,16 +134,16 @@ func restricts(rule *rules.Rule, file *static.File) bool {
 
 // exposed returns the paths of the files that were guarded in an older deployment, and are not in
 // d. It recognises a moved file by its content.
-func (d *Deployment) exposed(old *Deployment, guarded func(*Deployment, *static.File) bool) []string {
+func (d *Deployment) exposed(old *Deployment, wasGuarded, isGuarded func(*static.File) bool) []string {
 	byContent := map[[32]byte]*static.File{}
 	for _, file := range old.Public {
-		if file.Size > 0 && (byContent[file.Hash] == nil || !guarded(old, file)) {
+		if file.Size > 0 && (byContent[file.Hash] == nil || !wasGuarded(file)) {
 			byContent[file.Hash] = file
 		}
 	}
 	return d.pathsWhere(func(file *static.File) bool {
 		was := cmp.Or(old.Public[file.Path], byContent[file.Hash])
-		return was != nil && guarded(old, was) && !guarded(d, file)
+		return was != nil && wasGuarded(was) && !isGuarded(file)
 	})
 }
 
@@ -103,7 +153,7 @@ func (d *Deployment) exposedByDefault(old *Deployment) []string {
 	if !d.assetsFirstByDefault() {
 		return nil
 	}
-	return d.exposed(old, (*Deployment).behindApp)
+	return d.exposed(old, old.behindApp, d.behindApp)
 }
 
 func (d *Deployment) assetsFirstByDefault() bool {

@@ -37,7 +37,7 @@ func TestWiderAccessIsReported(t *testing.T) {
 		"moved off a route": {before: worker(`["/a/*"]`),
 			after: with(workerWith(`["/a/*"]`), files{"public/b.txt": secret}), want: "application: /b.txt"},
 		"no application": {before: app, after: files{"index.html": ""}, want: "has no application"},
-		"no rule":        {before: rule(ann), after: static, want: "rule of site.toml: /a/pay.txt"},
+		"no rule":        {before: rule(ann), after: static, want: "under a rule: /a/pay.txt"},
 		"more people":    {before: rule(ann), after: rule(`allow = ["accounts"]`), want: `allow for "/*"`},
 		"fewer paths":    {before: rule(ann), after: rule(ann + `, path = "/a/*"`), want: "relaxes allow"},
 		"other networks": {before: rule(`networks = []`), after: rule(ann), want: "relaxes networks"},
@@ -60,6 +60,43 @@ func TestWiderAccessIsReported(t *testing.T) {
 		if err != nil {
 			got = err.Error()
 		}
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestWiderSettingsAreReported(t *testing.T) {
+	rule := func(text string) string { return "rule = [{" + text + "}]" }
+	const ann = `allow = ["ann@example.org"]`
+	f := newFixture(t, files{"index.html": ""})
+	for name, c := range map[string]struct {
+		deployed      files
+		before, after string // the site's rules
+		private       bool   // before the change
+		hosts         []string
+		want          string // a part of the notes; empty: there are none
+	}{
+		"a rate for a login": {before: rule(ann), after: rule(`rate = "5/s"`), want: "every path is now public"},
+		"more people":        {before: rule(ann), after: rule(`allow = ["accounts"]`), want: `allow for "/*"`},
+		"fewer paths":        {before: rule(ann), after: rule(ann + `, path = "/b/*"`), want: "a rule: /pay.txt"},
+		"any network":        {before: rule(ann + `, networks = []`), after: rule(ann), want: "relax networks"},
+		"no proxy":           {before: rule(`proxy = ["http://127.0.0.1:1"]`), want: "a proxy: /pay.txt"},
+		"no role":            {before: rule(ann), after: rule(ann), private: true, want: "need a role"},
+		"another name": {deployed: files{"_redirects": "https://www.example.org/* / 404!"},
+			hosts: []string{"new.example.org"}, want: "_redirects: /pay.txt"},
+
+		"a rate beside a login": {before: rule(ann), after: rule(ann + `, rate = "5/s"`)},
+		"a new login":           {after: rule(ann)},
+		"kept by site.toml":     {before: rule(ann), deployed: files{"site.toml": rule(ann)}},
+	} {
+		f.deploy(with(files{"pay.txt": secret}, c.deployed))
+		f.Must(f.Sites.Configure(t.Context(), storage.SiteChange{Site: f.site, Rules: &c.before,
+			Environment: storage.Production, Public: new(!c.private)}))
+
+		notes := f.server.CheckChange(t.Context(), storage.Production, storage.SiteChange{Site: f.site,
+			Rules: &c.after, Environment: storage.Production, Hosts: c.hosts, Public: new(true)})
+		got := strings.Join(notes, "\n")
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}

@@ -125,5 +125,8 @@ func (e *environment) load(ctx context.Context, i int) (*release, error) {
 
 // trusts reports whether a rule was set by an administrator.
 func (r *release) trusts(rule *rules.Rule) bool {
-	return r.Trusted || slices.Contains(r.rules[:len(r.rules)-len(r.Config.Rules)], rule)
+	return r.Trusted || slices.Contains(r.siteRules(), rule)
 }
+
+// siteRules returns the rules that apply to all deployments.
+func (r *release) siteRules() []*rules.Rule { return r.rules[:len(r.rules)-len(r.Config.Rules)] }

@@ -117,12 +117,17 @@ type Grant struct {
 	Role    storage.SiteRole `json:"role"`
 }
 
-func (s *Service) grant(ctx context.Context, in Grant) (*storage.Site, error) {
+func (s *Service) grant(ctx context.Context, in Grant) (*description, error) {
 	site, err := s.Authorize(ctx, in.Name, storage.SiteOwner)
 	if err != nil {
 		return nil, err
 	}
-	return s.changed(ctx, in.Name, s.Store.Sites.Grant(ctx, site.ID, in.Account, in.Role))
+
+	site, err = s.changed(ctx, in.Name, s.Store.Sites.Grant(ctx, site.ID, in.Account, in.Role))
+	if err != nil {
+		return nil, err
+	}
+	return s.describe(ctx, site), nil
 }
 
 // Token is the input and output of the operations on a site's deploy tokens.

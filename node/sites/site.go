@@ -37,12 +37,27 @@ func (s *Service) list(ctx context.Context, _ control.Nothing) ([]*storage.Site,
 	return visible, err
 }
 
-func (s *Service) show(ctx context.Context, in control.Named) (*storage.Site, error) {
+func (s *Service) show(ctx context.Context, in control.Named) (*description, error) {
 	site, err := s.Authorize(ctx, in.Name, storage.SiteViewer)
 	if err != nil {
 		return nil, err
 	}
-	return s.redacted(ctx, site), nil
+	return s.describe(ctx, s.redacted(ctx, site)), nil
+}
+
+// description is a site as commands and pages show it.
+type description struct {
+	storage.Site
+	Access   map[string]string `json:"access"` // by environment; see [hosting.Server.Access]
+	Warnings []string          `json:"warnings,omitempty"`
+}
+
+func (s *Service) describe(ctx context.Context, site *storage.Site, warnings ...string) *description {
+	d := &description{Site: *site, Access: map[string]string{}, Warnings: warnings}
+	for _, e := range site.Environments {
+		d.Access[e.Name] = s.Server.Access(ctx, site, e.Name)
+	}
+	return d
 }
 
 // redacted returns a copy of a site, without its rules unless the caller is an administrator. The
@@ -77,21 +92,6 @@ func (s *Service) add(ctx context.Context, in Setup) (*storage.Site, error) {
 		return nil, err
 	}
 	return s.changed(ctx, in.Name, s.Store.Sites.Create(ctx, in.Name, in.Hosts, *in.Rules))
-}
-
-func (s *Service) configure(ctx context.Context, in Setup) (*storage.Site, error) {
-	site, err := s.Authorize(ctx, in.Name, storage.SiteOwner)
-	if err == nil {
-		err = cmp.Or(CheckEnvironment(&in.Environment), s.checkSetup(ctx, in))
-	}
-	if err == nil && len(in.Hosts) == 0 {
-		_, err = s.WithEnvironment(ctx, site, in.Environment)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return s.changed(ctx, in.Name, s.Store.Sites.Configure(ctx, storage.SiteChange{Site: site.ID,
-		Rules: in.Rules, Environment: in.Environment, Hosts: in.Hosts, Public: in.Public}))
 }
 
 // checkSetup requires an administrator for host names and rules, validates them, and canonicalises
@@ -142,6 +142,12 @@ func (s *Service) checkHosts(ctx context.Context, hosts []string) error {
 // hostPrefixes holds the prefixes that derive an environment's default host name from production's.
 var hostPrefixes = map[string]string{storage.Staging: "staging.", storage.Development: "dev."}
 
+// derivedHost returns an environment's default host name, given production's first name.
+func derivedHost(main, environment string) string {
+	domain := strings.TrimPrefix(main, "*.")
+	return strings.TrimSuffix(main, domain) + hostPrefixes[environment] + domain
+}
+
 // CheckEnvironment rejects an unknown environment name, and replaces an empty one with production.
 func CheckEnvironment(name *string) error {
 	*name = cmp.Or(*name, storage.Production)
@@ -158,13 +164,7 @@ func (s *Service) WithEnvironment(
 	ctx context.Context, site *storage.Site, name string,
 ) (_ *storage.Site, err error) {
 	if site.Environment(name) == nil {
-		main := site.Environments[0].Hosts[0]
-		domain := strings.TrimPrefix(main, "*.")
-		hosts := []string{strings.TrimSuffix(main, domain) + hostPrefixes[name] + domain}
-		if err = s.checkHosts(ctx, hosts); err == nil {
-			err = s.Store.Sites.Configure(ctx,
-				storage.SiteChange{Site: site.ID, Environment: name, Hosts: hosts})
-		}
+		_, err = s.setHost(ctx, site, name, derivedHost(site.Environments[0].Hosts[0], name))
 	}
 	if err != nil {
 		return nil, err

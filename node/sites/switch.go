@@ -119,9 +119,7 @@ func (s *Service) switchTo(
 	}
 	s.LogOf(site.ID).Add(sitelog.Entry{Environment: environment, Level: sitelog.Info,
 		Text: fmt.Sprintf("switched to deployment %d by %s", number, by)})
-	for _, note := range wider {
-		s.LogOf(site.ID).Add(sitelog.Entry{Environment: environment, Level: sitelog.Warn, Text: note})
-	}
+	s.logWarnings(site, environment, wider)
 	return result, nil
 }
 

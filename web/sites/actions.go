@@ -20,10 +20,11 @@ type input map[string]any
 
 // outcome holds the parts of an operation's result that a page shows.
 type outcome struct {
-	Done    bool     `json:"-"`
-	Token   string   `json:"token"`
-	Notes   []string `json:"notes"`
-	Missing []string `json:"missing"` // after a restore
+	Done     bool     `json:"-"`
+	Token    string   `json:"token"`
+	Notes    []string `json:"notes"`
+	Warnings []string `json:"warnings"`
+	Missing  []string `json:"missing"` // after a restore
 }
 
 func words(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }
@@ -98,7 +99,7 @@ func (p *pages) act(w http.ResponseWriter, r *http.Request, v *web.Visit) error 
 func (p *pages) conclude(
 	w http.ResponseWriter, r *http.Request, v *web.Visit, back string, o outcome, err error,
 ) error {
-	if o.Done = err == nil; !o.Done || o.Token != "" || len(o.Notes)+len(o.Missing) > 0 {
+	if o.Done = err == nil; !o.Done || o.Token != "" || len(o.Notes)+len(o.Warnings)+len(o.Missing) > 0 {
 		return p.render(w, r, v, o, err)
 	}
 	back += "?done"

@@ -32,7 +32,7 @@ type view struct {
 	Removed []removedSite
 	Removal struct{ Final bool }
 
-	Site          *storage.Site
+	Site          *describedSite
 	Tab           string
 	Deploys, Owns bool
 	Recorded      struct{ Level int }
@@ -41,6 +41,17 @@ type view struct {
 		sitelog.Snapshot
 		Silent []string
 	}
+}
+
+// describedSite is the result of the operation site.show.
+type describedSite struct {
+	storage.Site
+	Access map[string]string // by environment
+}
+
+// NeedsLogin reports whether every path of an environment requires a login.
+func (s describedSite) NeedsLogin(e *storage.SiteEnvironment) bool {
+	return !e.Public || s.Access[e.Name] == "login"
 }
 
 // removedSite describes a site that can be restored.

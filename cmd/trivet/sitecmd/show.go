@@ -13,8 +13,15 @@ import (
 
 func printSites(w io.Writer, all []storage.Site) { environmentTable(w, all...) }
 
-func printSite(w io.Writer, site storage.Site) {
-	environmentTable(w, site)
+// description is the result of the operations that show or change one site.
+type description struct {
+	storage.Site
+	Access   map[string]string `json:"access"` // by environment
+	Warnings []string          `json:"warnings,omitempty"`
+}
+
+func printSite(w io.Writer, site description) {
+	environmentTable(w, site.Site)
 	if len(site.Deployments) > 0 {
 		fmt.Fprintln(w, "\nDEPLOYMENT\tCREATED\tBY\tFILES\tSIZE")
 	}
@@ -40,12 +47,16 @@ func environmentTable(w io.Writer, all ...storage.Site) {
 	}
 }
 
-func accessTable(w io.Writer, site storage.Site) {
+var accessTexts = map[string]string{
+	"role":       "for those with a role",
+	"login":      "login required",
+	"restricted": "restricted by rules",
+	"public":     "public",
+}
+
+func accessTable(w io.Writer, site description) {
 	for _, e := range site.Environments {
-		access := "for those with a role"
-		if e.Public {
-			access = "public"
-		}
+		access := cmp.Or(accessTexts[site.Access[e.Name]], "access unknown")
 		fmt.Fprintf(w, "%s\t%s; database: %s\n", e.Name, access, cmp.Or(e.Database, "none yet"))
 	}
 	for _, m := range site.Members {

@@ -29,7 +29,7 @@ func (f *setupFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.Hosts, "host", nil,
 		"a host `NAME` or *.DOMAIN; further names redirect to the first")
 	cmd.Flags().StringVar(&f.file, "rules", "",
-		"a `FILE` with rules like those of site.toml, which apply to all deployments")
+		"a `FILE` with rules like those of site.toml, for all deployments; it replaces the site's rules")
 }
 
 // bindShortRules adds the flags that stand for one rule for all paths.
@@ -82,7 +82,7 @@ func (c siteCommands) configureCommand() *cobra.Command {
 	in.bind(cmd)
 	cmd.Flags().StringVar(&in.Environment, "on", storage.Production,
 		"the `ENVIRONMENT` of --host and --public")
-	public := cmd.Flags().Bool("public", false, "open to all; =false: only to those with a role")
+	public := cmd.Flags().Bool("public", false, "open to all whom the rules admit; =false: only to those with a role")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("public") {
 			in.Public = public
@@ -109,11 +109,21 @@ func (c siteCommands) configure(cmd *cobra.Command, name string, in setupFlags) 
 	if err != nil {
 		return err
 	}
-	return cli.Call(c.Invocation, cmd, "site.configure", in.Setup, printSite)
+
+	var site description
+	if err := c.Ask(cmd.Context(), "site.configure", in.Setup, &site); err != nil {
+		return err
+	}
+
+	err = c.Print(site, func(w io.Writer) { printSite(w, site) })
+	for _, warning := range site.Warnings {
+		fmt.Fprintln(c.Err, "trivet: warning:", warning)
+	}
+	return err
 }
 
 // changedShortRules keeps the one of --proxy and --allow that is not given. It refuses to replace rules
-// that say more, which could open a private site.
+// that say more, because the rest would be lost.
 func (c siteCommands) changedShortRules(cmd *cobra.Command, in setupFlags) (*string, error) {
 	var site storage.Site
 	if err := c.Ask(cmd.Context(), "site.show", control.Named{Name: in.Name}, &site); err != nil {

@@ -1,0 +1,37 @@
+package apps
+
+import (
+	"net/url"
+	"testing"
+
+	"trivet/test/internal/harness"
+)
+
+func TestSiteAnnouncesDroppedLogin(t *testing.T) {
+	t.Parallel()
+	const (
+		rate  = "[[rule]]\nrate = '50/s'"
+		wider = "production: access is wider: every path is now public"
+		page  = harness.SiteWebmail + "/sites/club"
+	)
+	n := harness.NewSiteNode(t)
+	harness.SiteDeploy(n, harness.SiteFiles{"index.html": "minutes"})
+	file := harness.SiteFiles{"rate.toml": rate}.Folder(t) + "/rate.toml"
+	stranger := harness.NewSiteVisitor(n)
+	admin := harness.NewSiteVisitor(n).LogIn("admin")
+
+	for _, drop := range []func(){
+		func() { checkSays(t, n.Plain("site", "configure", "club", "--rules", file, "--json"), wider) },
+		func() { checkSays(t, n.Plain("site", "set", "club", "--allow", "", "--json"), wider) },
+		func() { admin.Post(page+"/settings", "do=configure&rules="+url.QueryEscape(rate)).Is(200, wider) },
+	} {
+		siteRules(n, "[[rule]]\nallow = ['accounts']")
+		stranger.Get("/").Is(401)
+		admin.Get(page).Is(200, "Login required")
+
+		drop()
+		stranger.Get("/").Is(200, "minutes")
+		admin.Get(page).Is(200).Lacks("Login required")
+	}
+	checkSays(t, n.Plain("site", "log", "club"), "every path is now public")
+}
