@@ -72,11 +72,14 @@ func TestQuestionsFindTheirManualPage(t *testing.T) {
 func TestTermsFindTheirManualPageFirst(t *testing.T) {
 	m := newManual(os.DirFS("../docs"))
 	for term, want := range map[string]string{
-		"docker":            "howto/containers",
-		"excel":             "howto/sql",
-		"DKIM key rotation": "howto/dns",
-		"smart host":        "howto/sending",
-		"grey-listing":      "howto/spam-checks",
+		"docker":              "howto/containers",
+		"excel":               "howto/sql",
+		"DKIM key rotation":   "howto/dns",
+		"smart host":          "howto/sending",
+		"largest messages":    "howto/mail-sql",
+		"unanswered messages": "howto/mail-sql",
+		"standby":             "howto/cluster",
+		"grey-listing":        "howto/spam-checks",
 	} {
 		if got := firstPages(t, m, term); slices.Index(got, want) != 0 {
 			t.Errorf("%q: got %v, want %s first", term, got, want)
