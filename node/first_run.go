@@ -9,6 +9,7 @@ import (
 	"net/mail"
 	"strings"
 
+	"trivet/internal/base/dnspurpose"
 	"trivet/internal/mail/compose"
 	"trivet/node/certs"
 	"trivet/node/control"
@@ -45,7 +46,7 @@ func (b setupBackend) CheckDomain(ctx context.Context, domain string) ([]web.Set
 			if r.Type+" "+r.Name == record.Record {
 				record.Name = strings.TrimSuffix(r.Name, ".")
 				record.Type = r.Type
-				record.Purpose = purposeOf(r, domain)
+				record.Purpose = dnspurpose.Of(r.Type, r.Name, domain)
 				record.Values = append(record.Values, plainValue(r))
 			}
 		}
@@ -53,23 +54,6 @@ func (b setupBackend) CheckDomain(ctx context.Context, domain string) ([]web.Set
 		records = append(records, record)
 	}
 	return records, err
-}
-
-// purposeOf returns the [web.SetupRecord.Purpose] of a DNS record.
-func purposeOf(r zone.Record, domain string) string {
-	switch {
-	case r.Type == "MX":
-		return "mx"
-	case r.Type == "A", r.Type == "AAAA":
-		return "host"
-	case r.Type == "TXT" && r.Name == domain+".":
-		return "spf"
-	case strings.Contains(r.Name, "._domainkey."):
-		return "dkim"
-	case strings.HasPrefix(r.Name, "_dmarc."):
-		return "dmarc"
-	}
-	return ""
 }
 
 // plainValue returns a record's value without zone file syntax.
@@ -164,4 +148,17 @@ func (b setupBackend) SendTest(
 
 	_, err = n.Store.Deliver(ctx, d)
 	return id, err
+}
+
+// CheckDomain gives the overview the wizard's check of the DNS. A demo has no records to publish.
+func (a administration) CheckDomain(ctx context.Context, domain string) ([]web.SetupRecord, error) {
+	if a.node.Settings.Demonstrates() {
+		return nil, nil
+	}
+	return setupBackend{a.node}.CheckDomain(ctx, domain)
+}
+
+// Certificate gives the overview the wizard's check of the certificate.
+func (a administration) Certificate(ctx context.Context) (web.SetupCertificate, error) {
+	return setupBackend{a.node}.Certificate(ctx)
 }

@@ -14,6 +14,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/auth/weak"
+	"trivet/internal/base/dnspurpose"
 	"trivet/internal/base/textutil"
 	"trivet/storage"
 )
@@ -273,10 +274,17 @@ type records struct {
 	Failed      string // why the check failed, or empty
 }
 
-// For returns the records that have one of the given purposes.
-func (r records) For(purposes ...string) []SetupRecord {
+// For returns the records that have a purpose.
+func (r records) For(purpose string) []SetupRecord {
 	return slices.DeleteFunc(slices.Clone(r.All), func(record SetupRecord) bool {
-		return !slices.Contains(purposes, record.Purpose)
+		return record.Purpose != purpose
+	})
+}
+
+// ForMail returns the records that route or authenticate the domain's mail.
+func (r records) ForMail() []SetupRecord {
+	return slices.DeleteFunc(slices.Clone(r.All), func(record SetupRecord) bool {
+		return !dnspurpose.IsMail(record.Purpose)
 	})
 }
 

@@ -16,7 +16,7 @@ func TestBrowserSaveBar(t *testing.T) {
 	b := browser.New(t, n)
 	b.Open("/admin")
 	b.LogIn("admin@"+domain, password)
-	b.Text("It is self-signed")
+	b.Text("Get a certificate")
 	checkFormLayout(mailChromium{b})
 	b.Shots("right-to-left")
 	b.Open("/admin/accounts/admin@" + domain)

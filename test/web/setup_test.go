@@ -75,6 +75,12 @@ func TestBrowserSetup(t *testing.T) {
 	b.Text("DNS records of " + domain)
 	b.Text("There is none: mail for " + domain + " is not delivered here")
 	b.Shots("setup-domain")
+	b.Open("/admin")
+	b.Text("Finish the setup")
+	b.Absent("self-signed")
+	b.Shots("setup-overview")
+	b.Turn("take the first step", browser.Click(".todo li:first-child a"))
+	b.Text("Add these at your DNS provider")
 	w.Record(domain + ". 60 IN MX 10 mx.old.example.")
 	b.Text("Mail goes to mx.old.example instead") // by itself, as all that follows
 	w.Forget(domain + ".")

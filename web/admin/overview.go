@@ -34,7 +34,8 @@ type overview struct {
 	Charts    []lines
 	Disk      int64 // free bytes on this node's disk
 	Backups   backups
-	Summary   summary
+	Steps     []setupStep
+	Summary   summary   // empty if the steps are all there is to say
 	Warnings  []warning // except the one in Summary
 }
 
@@ -42,12 +43,9 @@ type overview struct {
 type summary struct{ Status, Text, Button, Path string }
 
 // summarize returns the most important warning as the summary, and the remaining warnings.
-func (c *call) summarize(all []warning, b backups) (summary, []warning) {
+func (c *call) summarize(all []warning) (summary, []warning) {
 	if len(all) == 0 {
 		return summary{"ok", c.T("admin.summary-well"), "admin.summary-check", "/admin/health"}, nil
-	}
-	if len(all) == 1 && b.Finding.Texts.Found.Key == "finding.backup-none" {
-		return summary{"warn", c.T("admin.summary-no-backup"), "admin.summary-backups", all[0].Path}, nil
 	}
 
 	s := summary{"warn", all[0].Text, "admin.look", all[0].Path}
@@ -85,7 +83,11 @@ func loadOverview(c *call) (any, error) {
 			o.Disk = n.FreeBytes
 		}
 	}
-	o.Summary, o.Warnings = c.summarize(c.warnings(found), o.Backups)
+
+	o.Steps, found = c.setupSteps(found)
+	if len(o.Steps) == 0 || found.Bad() > 0 {
+		o.Summary, o.Warnings = c.summarize(c.warnings(found))
+	}
 	return o, nil
 }
 
