@@ -13,6 +13,36 @@ import (
 	"trivet/node/config"
 )
 
+// firstCommands lists what a newcomer needs, in the order of the guides.
+const firstCommands = `Start here:
+  demo         Try Trivet on a temporary server with sample mail
+  setup        Create your server, with a domain and an administrator
+  serve        Run the server
+  status       See whether all is well
+  domain       Print and check the DNS records; add more domains
+  certificate  Get certificates that clients trust
+  trace        Find out what became of a message
+  account      Add people
+  alias        Give them more addresses
+  backup       Back up, once or on a schedule
+  doctor       Find problems, and how to fix them
+  sql          Query your mail and your databases
+  cluster      Grow to three nodes`
+
+// showFirstCommands puts firstCommands at the top of the help, and before the error of a call without
+// a command.
+func showFirstCommands(root *cobra.Command) {
+	root.Long = root.Short + "\n\n" + firstCommands
+
+	refuse := root.RunE
+	root.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			cmd.PrintErr(root.Long, "\n\n")
+		}
+		return refuse(cmd, args)
+	}
+}
+
 // examples holds one example command line per line. Each is shown in the help of the command that
 // it runs.
 //

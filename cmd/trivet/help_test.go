@@ -26,6 +26,34 @@ func helpOf(t *testing.T, command ...string) string {
 	return out.String()
 }
 
+var listedCommand = regexp.MustCompile(`(?m)^  [a-z-]+ `)
+
+func TestHelpBeginsWithTheFirstCommands(t *testing.T) {
+	first, rest, _ := strings.Cut(helpOf(t), "Usage:")
+	listed := listedCommand.FindAllString(first, -1)
+	if len(listed) < 10 || len(listed) > 14 {
+		t.Errorf("the help begins with %q, want about a dozen commands", listed)
+	}
+
+	for _, cmd := range rootCommand(new(cli.Invocation)).Commands() {
+		if cmd.IsAvailableCommand() {
+			listed = append(listed, "  "+cmd.Name()+" ")
+		}
+	}
+	for _, name := range listed {
+		if !strings.Contains(rest, "\n"+name) {
+			t.Errorf("%q is not in the list of all commands:\n%s", name, rest)
+		}
+	}
+
+	var out, errs strings.Builder
+	status := run(t.Context(), func() {}, []string{}, cli.Streams{Out: &out, Err: &errs})
+	want := first + "trivet: a command is missing; see 'trivet --help'\n"
+	if status != 2 || out.Len() > 0 || errs.String() != want {
+		t.Errorf("without a command: status %d, output %q, error %q; want 2, none, %q", status, &out, &errs, want)
+	}
+}
+
 func TestEveryHelpHasExamples(t *testing.T) {
 	need.FullRun(t)
 	var visit func(*cobra.Command)

@@ -164,6 +164,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	acceptGlossaryNames(root)
 	addShowCommands(c, root)
 	showExamples(root)
+	showFirstCommands(root)
 	root.SetHelpCommandGroupID("Checks")
 	return root
 }

@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/base/dnspurpose"
+	"trivet/internal/base/printable"
 	"trivet/internal/base/textutil"
 	"trivet/node"
 	"trivet/node/config"
@@ -47,7 +50,12 @@ func (c nodeCommands) setupCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return c.Print(made, func(w io.Writer) { made.text(w, c.Dir.Flag()) })
+
+		text := made.fullText
+		if isTerminal(printable.Unwrap(c.Out)) {
+			text = made.shortText
+		}
+		return c.Print(made, func(w io.Writer) { text(w, c.Dir.Flag()) })
 	}
 	return cmd
 }
@@ -81,26 +89,36 @@ type installation struct {
 	Records  []zone.Record `json:"records"`
 }
 
-func (i installation) text(w io.Writer, dataFlag string) {
+// shortText is for a terminal. It ends with the password, which must not scroll out of sight.
+func (i installation) shortText(w io.Writer, dataFlag string) {
+	needed := slices.DeleteFunc(slices.Clone(i.Records), func(r zone.Record) bool {
+		return r.Type != "PTR" && dnspurpose.Of(r.Type, r.Name, i.Domain) == ""
+	})
+
+	fmt.Fprintf(w, "%s is set up for %s. Publish the DNS records that mail needs:\n\n", i.Data, i.Domain)
+	zone.File(i.Domain, needed)(w)
+	fmt.Fprintf(w, "\nThe other records can wait. Once the server runs, list them with:\n  trivet domain dns %s%s\n",
+		i.Domain, dataFlag)
+
+	fmt.Fprintf(w, "\nNext, start the service, or run: trivet serve%s\n", dataFlag)
+	i.printLinks(w, "Then finish the setup in a browser, within a day. The link works once,\n"+
+		"and the browser warns until there is a certificate:\n")
+
+	fmt.Fprintf(w, "\nadministrator: %s\n", i.Address)
+	i.printPassword(w)
+}
+
+// fullText is for a pipe or a file. Scripts read it, so it stays as it was released.
+func (i installation) fullText(w io.Writer, dataFlag string) {
 	fmt.Fprintf(w, "%s is set up for %s; its administrator is %s\n", i.Data, i.Domain, i.Address)
-	if i.Password != "" {
-		fmt.Fprintf(w, "password (shown only now): %s\n", i.Password)
-	}
+	i.printPassword(w)
 
 	fmt.Fprintf(w, "\nPublish these DNS records:\n\n")
 	zone.File(i.Domain, i.Records)(w)
+
 	fmt.Fprintf(w, "\nThen run: trivet serve%s\n", dataFlag)
-
-	if i.URL != "" || i.LocalURL != "" {
-		fmt.Fprintf(w, "\nand open in a browser, within a day (the link works once; "+
-			"until there is a certificate, the browser warns):\n\n")
-	}
-
-	for _, url := range []string{i.URL, i.LocalURL} {
-		if url != "" {
-			fmt.Fprintf(w, "  %s\n", url)
-		}
-	}
+	i.printLinks(w, "\nand open in a browser, within a day (the link works once; "+
+		"until there is a certificate, the browser warns):\n\n")
 
 	fmt.Fprintf(w, "\nOnce it runs and the records are published:\n\n")
 	fmt.Fprintf(w, "  trivet certificate acme --agree%s\tcertificates that clients accept, "+
@@ -108,6 +126,25 @@ func (i installation) text(w io.Writer, dataFlag string) {
 	fmt.Fprintf(w, "  trivet domain check %s%s\tcheck the DNS records\n",
 		i.Domain, dataFlag)
 	fmt.Fprintf(w, "  trivet doctor%s\tcheck that mail can be sent and received\n", dataFlag)
+}
+
+func (i installation) printPassword(w io.Writer) {
+	if i.Password != "" {
+		fmt.Fprintf(w, "password (shown only now): %s\n", i.Password)
+	}
+}
+
+// printLinks prints the wizard's links below an introduction, or nothing if there are none.
+func (i installation) printLinks(w io.Writer, introduction string) {
+	if i.URL != "" || i.LocalURL != "" {
+		fmt.Fprint(w, introduction)
+	}
+
+	for _, url := range []string{i.URL, i.LocalURL} {
+		if url != "" {
+			fmt.Fprintf(w, "  %s\n", url)
+		}
+	}
 }
 
 // setup creates the first node in the empty data directory.
