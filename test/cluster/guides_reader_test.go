@@ -72,6 +72,10 @@ func (r *guideReader) follow(step guideStep) {
 	case strings.HasPrefix(command, "trivet certificate acme"):
 		r.internet.authority.Choose(r.at, "http-01")
 		r.run(step)
+	case strings.HasPrefix(command, "swaks --server mail.example.org"), strings.Contains(command, "imaps://mail.example.org"):
+		// A person is slower than this test, and gets alerts before and after the first message.
+		r.run(guideStep{command: "trivet alert test"})
+		r.run(step)
 	default:
 		r.run(step)
 	}
@@ -90,7 +94,7 @@ func (r *guideReader) run(step guideStep) {
 func (r *guideReader) try(step guideStep) error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), harness.Patience)
 	defer cancel()
-	cmd := need.CommandContext(ctx, r.t, "ip", r.shell(r.withToken(step.command))...)
+	cmd := need.CommandContext(ctx, r.t, "ip", r.shell(r.withNumber(r.withToken(step.command)))...)
 	cmd.Dir = r.home.Home
 	cmd.Stdin = strings.NewReader(r.password() + "\n")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // without a terminal, prompts read Stdin
@@ -117,6 +121,7 @@ func (r *guideReader) shell(command string) []string {
 
 var (
 	printedPassword = regexp.MustCompile(`password.* (\w{5}(?:-\w{5}){3})`)
+	printedNumber   = regexp.MustCompile(`\* SEARCH (\d+)`)
 	elidedToken     = regexp.MustCompile(`trivet\S+…`)
 )
 
@@ -126,6 +131,14 @@ func (r *guideReader) password() string {
 		return match[1]
 	}
 	return ""
+}
+
+// withNumber replaces NUMBER by the number of the message that a search has found.
+func (r *guideReader) withNumber(command string) string {
+	if match := printedNumber.FindStringSubmatch(r.printed); match != nil {
+		return strings.ReplaceAll(command, "NUMBER", match[1])
+	}
+	return command
 }
 
 // withToken replaces a word such as "trivet_…" by the last printed word with that beginning.
