@@ -71,28 +71,29 @@ func (c *call) certificateStep(wizard wizardChecks) (step setupStep, open bool) 
 	return step, true
 }
 
-// recordsStep is open until the mail records of the visitor's domain are known to be right.
+// recordsStep is open while a mail record of the visitor's domain fails, or none is known to be right.
+// As in 'domain check', a warning is no failure: a backup MX or a lenient DMARC policy may be intended.
 func (c *call) recordsStep(wizard wizardChecks) (step setupStep, open bool) {
 	ctx, cancel := context.WithTimeout(c.req.Context(), recordsTimeout)
 	defer cancel()
 
 	domain := textutil.DomainOf(c.Account.Address)
-	step = setupStep{c.T("admin.step-records", domain), c.T("admin.step-records-unknown"), "/setup"}
+	step = setupStep{c.T("admin.step-records-check", domain), c.T("admin.step-records-unknown"), "/setup"}
 	records, err := wizard.CheckDomain(ctx, domain)
 	if err != nil {
 		return step, true
 	}
 
-	var right, needed int
+	records = slices.DeleteFunc(records, func(r web.SetupRecord) bool { return !dnspurpose.IsMail(r.Purpose) })
+	count := map[string]int{}
 	for _, r := range records {
-		if dnspurpose.IsMail(r.Purpose) {
-			needed++
-			if r.Status == "ok" {
-				right++
-			}
-		}
+		count[r.Status]++
+	}
+	if count["fail"] == 0 {
+		return step, count["ok"] == 0 && len(records) > 0
 	}
 
-	step.Hint = c.T("wizard.right", right, needed)
-	return step, right < needed
+	step.Title = c.T("admin.step-records", domain)
+	step.Hint = c.T("wizard.right", count["ok"], len(records))
+	return step, true
 }

@@ -41,7 +41,8 @@ func TestOverviewListsTheRemainingSteps(t *testing.T) {
 		right = `[{"Purpose":"mx","Status":"ok"},{"Status":"warn"}]`
 	)
 	texts := []string{"All is well", "It is self-signed", "Phones refuse", "It expired", "There is no backup",
-		"Publish the DNS", "1 of 2", "could not be checked", "Get a certificate", "It is issued once", "Set up backups"}
+		"Publish the DNS", "1 of 2", "Check the DNS", "could not be checked",
+		"Get a certificate", "It is issued once", "Set up backups"}
 
 	b := newBench(t).as("root@example.org")
 	for name, c := range map[string]struct{ found, records, certificate, fails, want string }{
@@ -50,7 +51,12 @@ func TestOverviewListsTheRemainingSteps(t *testing.T) {
 		"ordered": {found: newServer, records: right, certificate: `{"Ordered":true}`,
 			want: "Get a certificate, It is issued once, Set up backups"},
 		"silent DNS": {found: "warn backup-none", fails: "wizard.records",
-			want: "Publish the DNS, could not be checked, Set up backups"},
+			want: "Check the DNS, could not be checked, Set up backups"},
+		"failing DNS": {found: "warn backup-none", records: `[{"Purpose":"mx","Status":"warn"}]`,
+			want: "Check the DNS, could not be checked, Set up backups"},
+		"a backup MX": {found: "warn backup-none",
+			records: `[{"Purpose":"mx","Status":"warn"},{"Purpose":"spf","Status":"ok"}]`,
+			want:    "Set up backups"},
 		"finished": {found: "ok certificate-by", fails: "wizard.records",
 			want: "All is well"},
 		"expired": {found: "fail certificate-ended, warn dav-untrusted",
