@@ -65,7 +65,7 @@ func widenings(old, next guards) (notes []string) {
 	var changes []string
 	switch {
 	case old.access() != accessPublic && next.access() == accessPublic:
-		changes = append(changes, "every path is now public")
+		changes = append(changes, "no rule or role restricts any path now")
 	case !old.environment.Public && next.environment.Public:
 		changes = append(changes, "visitors no longer need a role")
 	}

@@ -77,7 +77,7 @@ func TestWiderSettingsAreReported(t *testing.T) {
 		hosts         []string
 		want          string // a part of the notes; empty: there are none
 	}{
-		"a rate for a login": {before: rule(ann), after: rule(`rate = "5/s"`), want: "every path is now public"},
+		"a rate for a login": {before: rule(ann), after: rule(`rate = "5/s"`), want: "no rule or role restricts any path now"},
 		"more people":        {before: rule(ann), after: rule(`allow = ["accounts"]`), want: `allow for "/*"`},
 		"fewer paths":        {before: rule(ann), after: rule(ann + `, path = "/b/*"`), want: "a rule: /pay.txt"},
 		"any network":        {before: rule(ann + `, networks = []`), after: rule(ann), want: "relax networks"},

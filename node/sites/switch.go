@@ -80,6 +80,11 @@ func (s *Service) rollback(ctx context.Context, in Rollback) (*Result, error) {
 func (s *Service) switchTo(
 	ctx context.Context, site *storage.Site, environment string, number int, rollback bool,
 ) (*Result, error) {
+	// A follower that is behind would compare the deployment under outdated rules.
+	if err := s.ReadBarrier(ctx); err != nil {
+		return nil, err
+	}
+
 	site, err := s.WithEnvironment(ctx, site, environment)
 	if err != nil {
 		return nil, err

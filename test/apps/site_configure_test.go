@@ -11,7 +11,7 @@ func TestSiteAnnouncesDroppedLogin(t *testing.T) {
 	t.Parallel()
 	const (
 		rate  = "[[rule]]\nrate = '50/s'"
-		wider = "production: access is wider: every path is now public"
+		wider = "production: access is wider: no rule or role restricts any path now"
 		page  = harness.SiteWebmail + "/sites/club"
 	)
 	n := harness.NewSiteNode(t)
@@ -33,5 +33,5 @@ func TestSiteAnnouncesDroppedLogin(t *testing.T) {
 		stranger.Get("/").Is(200, "minutes")
 		admin.Get(page).Is(200).Lacks("Login required")
 	}
-	checkSays(t, n.Plain("site", "log", "club"), "every path is now public")
+	checkSays(t, n.Plain("site", "log", "club"), "no rule or role restricts any path now")
 }

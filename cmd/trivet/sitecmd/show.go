@@ -16,7 +16,7 @@ func printSites(w io.Writer, all []storage.Site) { environmentTable(w, all...) }
 // description is the result of the operations that show or change one site.
 type description struct {
 	storage.Site
-	Access   map[string]string `json:"access"` // by environment
+	Access   map[string]string `json:"access,omitempty"` // by environment; a node of 0.4.0 sends none
 	Warnings []string          `json:"warnings,omitempty"`
 }
 
@@ -48,7 +48,6 @@ func environmentTable(w io.Writer, all ...storage.Site) {
 }
 
 var accessTexts = map[string]string{
-	"role":       "for those with a role",
 	"login":      "login required",
 	"restricted": "restricted by rules",
 	"public":     "public",
@@ -57,6 +56,9 @@ var accessTexts = map[string]string{
 func accessTable(w io.Writer, site description) {
 	for _, e := range site.Environments {
 		access := cmp.Or(accessTexts[site.Access[e.Name]], "access unknown")
+		if !e.Public {
+			access = "for those with a role"
+		}
 		fmt.Fprintf(w, "%s\t%s; database: %s\n", e.Name, access, cmp.Or(e.Database, "none yet"))
 	}
 	for _, m := range site.Members {
