@@ -29,7 +29,7 @@ case "$1 $2" in
 'repo view') echo https://git.example/trivet ;;
 'release list') ls $RELEASES ;;
 'release create')
-	mkdir $RELEASES/$3; cat >$RELEASES/../notes
+	mkdir $RELEASES/$3; cat >$RELEASES/../notes; echo "$*" >$RELEASES/../arguments
 	for file; do [ ! -f "$file" ] || cp $file $RELEASES/$3; done ;;
 *) exit 2 ;;
 esac
@@ -62,6 +62,10 @@ func TestPublish(t *testing.T) {
 		"the notes": `publish; cat notes; at=https://git.example/trivet/blob/$(git rev-parse HEAD)
 			grep -xF "[A page]($at/docs/query.md#top), [a section]($at/CHANGELOG.md#new) and [a site](https://example.org/)." notes
 			! grep -E 'Later|Earlier' notes`,
+
+		"the newest version": `publish; grep -e --latest=true arguments`,
+		"an older version": `sed -i 's/Unreleased/1.3.0 (commit 7654321)/' CHANGELOG.md
+			publish; grep -e --latest=false arguments`,
 
 		"after a failure": `(export FAILING='release create'; refused 'gh has failed')
 			publish; diff -r bin/package releases/v1.2.3`,
