@@ -16,7 +16,8 @@ PACKAGES  = $(filter-out trivet/test $(addprefix trivet/test/,lint $(AREAS)),$(s
 # come first, so that no core is idle at the end.
 CORE     := $(addprefix ./,storage/engine pgwire/... pgsql/... smtp/... storage/database storage/sql imap raft \
 	internal/mail internal/mail/submit web/sql auth storage/mailbox storage/directory storage/queue storage/message \
-	spam/... spf/... internal/pgsql/... internal/storage/pages internal/mail/sieve rule imap/wire dns)
+	storage/spam node/replica spam/... spf/... internal/pgsql/... internal/storage/pages internal/mail/sieve/... \
+	internal/mail/envelope rule imap/wire dns)
 # Tests wait about half of their time, so two run on each core.
 JOBS     ?= $(shell echo $$((2 * $$(nproc 2>/dev/null || echo 2))))
 
