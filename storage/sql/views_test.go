@@ -444,3 +444,17 @@ func TestViewColumns(t *testing.T) {
 		}
 	}
 }
+
+// The manual's search finds a built-in query by its title.
+func TestManualListsMailQueries(t *testing.T) {
+	page, err := os.ReadFile("../../docs/howto/mail-sql.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, q := range sql.MailQueries() {
+		if row := "| `" + q.Name + "` | " + q.Title + " |"; !strings.Contains(string(page), row) {
+			t.Errorf("mail-sql.md lacks the row %s", row)
+		}
+	}
+}
