@@ -29,10 +29,7 @@ func (m *Membership) RaiseLevel(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	level := storage.Level
-	for _, member := range members {
-		level = min(level, announced(member, m.ID()))
-	}
+	level := commonLevel(members, m.ID())
 	if level > before {
 		if err := m.Store.RaiseLevel(ctx, level); err != nil {
 			return err
@@ -44,6 +41,15 @@ func (m *Membership) RaiseLevel(ctx context.Context) error {
 		return errLevelWaits
 	}
 	return nil
+}
+
+// commonLevel returns the highest feature level that all members are known to support.
+func commonLevel(members []raft.Member, self string) int {
+	level := storage.Level
+	for _, member := range members {
+		level = min(level, announced(member, self))
+	}
+	return level
 }
 
 // announced returns the feature level of a member's release, or 0 if there has been no recent

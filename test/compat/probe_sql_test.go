@@ -36,3 +36,19 @@ func (p *probe) postgres(line string) (facts []string) {
 	}
 	return facts
 }
+
+// catalog lists the columns of a database as a reporting tool finds them.
+func (p *probe) catalog(database string) (facts []string) {
+	const query = "SELECT table_name, column_name, data_type FROM information_schema.columns WHERE table_schema = 'public'"
+
+	conn, err := p.connectPostgres(database)
+	p.must(err)
+	defer conn.Close(p.t.Context())
+
+	result := conn.ExecParams(p.t.Context(), query, nil, nil, nil, nil).Read()
+	p.must(result.Err)
+	for _, row := range result.Rows {
+		facts = append(facts, fmt.Sprintf("%s.%s %s", row[0], row[1], row[2]))
+	}
+	return facts
+}

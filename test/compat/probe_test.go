@@ -43,7 +43,7 @@ func (p *probe) ask(request string) []string {
 		"dav": p.properties, "pg": p.postgres, "sql": p.rows, "columns": p.columns, "digest": p.digest,
 		"login": p.logIn, "imap": p.imap, "capabilities": p.capabilities,
 		"mailboxes": p.mailboxes, "counters": p.counters, "ehlo": p.ehlo, "send": p.send,
-		"jmap": p.jmap, "pop3": p.pop3, "sieve": p.sieve,
+		"jmap": p.jmap, "pop3": p.pop3, "sieve": p.sieve, "tools": p.tools, "tool": p.tool, "catalog": p.catalog,
 	}[verb]
 	if do == nil {
 		p.t.Fatalf("unknown request %q", request)

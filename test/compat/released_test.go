@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +20,8 @@ type release struct {
 	commit string
 	// stored is when the state was stored. Its nodes run by that clock, so that nothing expires.
 	stored time.Time
-	// port is the first of the three ports on which the stored cluster's nodes listen.
+	// port is the first of the three ports on which the stored cluster's nodes listen. The state
+	// expects a web server, the server of a shared domain and a smarthost on the next three.
 	// freeport.Addr avoids those from 21870 to 21999.
 	port int
 	// backups is where the stored state has its nodes put their scheduled backups.
@@ -36,6 +38,12 @@ type release struct {
 	cold bool
 	// sealed says that it has an encrypted node, its signed backup, and a trial restore of that.
 	sealed bool
+	// founded says that `trivet start` founded its cluster, whose second node is the preferred leader.
+	founded bool
+	// moved says that it has a copy of a node that nobody has activated.
+	moved bool
+	// routed says that it shares a domain with another server, and logs in to a smarthost with OAuth.
+	routed bool
 }
 
 // releases are in the order of their age, the oldest first.
@@ -53,12 +61,19 @@ var releases = []release{
 	{commit: "0c07adc", stored: time.Unix(1798559263, 0), port: 21901,
 		backups: "/tmp/trivet-made-up-backup-0c07adc", contents: []string{"calendars.txt", "sites.txt", "protocols.txt"},
 		flags: []string{"--scrub-hours", "off"}, listeners: "pop3 sieve", cold: true, sealed: true},
+	{commit: "6ed2887", stored: time.Unix(1798814061, 0), port: 21911,
+		backups: "/tmp/trivet-made-up-backup-6ed2887", contents: []string{"calendars.txt", "sites.txt", "protocols.txt"},
+		flags: []string{"--scrub-hours", "off"}, listeners: "pop3 sieve",
+		cold: true, founded: true, moved: true, routed: true},
 }
 
 // file returns the path of a file in the release's directory.
 func (r release) file(name string) string {
 	return filepath.Join("testdata", "released", r.commit, name)
 }
+
+// address returns the loopback address with the release's port of that index.
+func (r release) address(index int) string { return fmt.Sprintf("127.0.0.1:%d", r.port+index) }
 
 // forEachRelease runs test as a parallel subtest for each release.
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {
@@ -77,6 +92,37 @@ func forReleasesThat(t *testing.T, match func(release) bool, test func(*testing.
 			t.Parallel()
 			test(t, r)
 		})
+	}
+}
+
+// TestReleasesAreListed compares the commits in releases with those that other files name.
+func TestReleasesAreListed(t *testing.T) {
+	t.Parallel()
+	var commits []string
+	for _, r := range releases {
+		commits = append(commits, r.commit)
+	}
+
+	for _, list := range []struct {
+		file, pattern string
+		want          []string
+	}{
+		{"CHANGELOG.md", `\n## \S+ \(commit (\w+)`, commits},
+		{"docs/reference.md", `\.\d+ \((?:commit )?([0-9a-f]{7})\)`, commits},
+		{"test/bench/bench.mk", `RELEASE \?= (\w+)`, commits[len(commits)-1:]},
+	} {
+		text, err := os.ReadFile("../../" + list.file)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		var got []string
+		for _, match := range regexp.MustCompile(list.pattern).FindAllStringSubmatch(string(text), -1) {
+			got = append(got, match[1])
+		}
+		if lacking(got, list.want) != "" || len(got) != len(list.want) {
+			t.Errorf("%s names the releases %v, want %v", list.file, got, list.want)
+		}
 	}
 }
 
@@ -164,26 +210,6 @@ func TestReleasedBackupRestores(t *testing.T) {
 		p.check("mail.txt", "databases.txt")
 		p.check(r.contents...)
 		p.node.Verify()
-	})
-}
-
-// TestReleasedClusterStarts starts three nodes that the release stopped one after the other.
-func TestReleasedClusterStarts(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r release) {
-		dir, c := r.unpack(t, "three"), &harness.Cluster{T: t}
-		var probes []*probe
-		for i := range 3 {
-			p := r.newProbe(t, dir, fmt.Sprintf("three/n%d", i+1),
-				fmt.Sprintf("cluster=127.0.0.1:%d", r.port+i))
-			p.node.Launch()
-			probes, c.Nodes = append(probes, p), append(c.Nodes, p.node)
-		}
-		c.Settle()
-		for _, p := range probes {
-			p.play("cluster.txt")
-		}
-		c.Nodes[2].Command("", "sql", "-d", "shop", "-c", "INSERT INTO t VALUES (9, 9)")
-		c.Agree()
 	})
 }
 

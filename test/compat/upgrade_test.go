@@ -84,6 +84,10 @@ func rollingUpgrade(t *testing.T, old string) {
 		before = s.Level
 		return err == nil && before >= 2
 	})
+	if before == newestLevel {
+		t.Logf("both releases have level %d; make upgrades tests a level that rises during an upgrade", before)
+	}
+
 	stop := make(chan struct{})
 	var wg sync.WaitGroup
 	sent := &harness.SentMails{}
@@ -113,12 +117,7 @@ func rollingUpgrade(t *testing.T, old string) {
 	checkWayBack(t, old, finish())
 	close(stop)
 	wg.Wait()
-	for _, n := range c.Nodes {
-		n.Wait("at the newest level", func() bool {
-			s, err := n.Status()
-			return err == nil && s.Level == newestLevel
-		})
-	}
+	awaitNewestLevel(c)
 	c.Settle()
 	mails := sent.All()
 	for _, n := range c.Nodes {
@@ -129,5 +128,14 @@ func rollingUpgrade(t *testing.T, old string) {
 	t.Logf("%d messages", len(mails))
 	if len(mails) == 0 {
 		t.Error("no mail came in")
+	}
+}
+
+func awaitNewestLevel(c *harness.Cluster) {
+	for _, n := range c.Nodes {
+		n.Wait("at the newest level", func() bool {
+			s, err := n.Status()
+			return err == nil && s.Level == newestLevel
+		})
 	}
 }

@@ -2,6 +2,7 @@ package harness
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,6 +38,7 @@ type Node struct {
 	Quiet  bool              // its log goes into a file beside its data, and not through this process
 	Dir    string            // working directory of the process; empty: that of the tests
 	Netns  string            // network namespace to run in; empty: this one
+	Verb   string            // the command that runs it; empty: serve
 	// KeyFile has the master key with which the node is set up or joins; empty: it is plain.
 	KeyFile string
 	relay   string // at which the other nodes reach it; empty: its listener
@@ -172,7 +174,7 @@ func (n *Node) Launch() {
 	n.Mu.Lock()
 	defer n.Mu.Unlock()
 	// A node asks no DNS server but one that its test names: of two flags the last one counts.
-	args := []string{"serve", "--data", n.Data, "--log-format", "json", "--resolver", "off"}
+	args := []string{cmp.Or(n.Verb, "serve"), "--data", n.Data, "--log-format", "json", "--resolver", "off"}
 	if n.Listen["cluster"] != "" {
 		// Other tests stall a process for longer than the default allows, and elections would follow.
 		args = append(args, "--heartbeat", "1s")

@@ -49,16 +49,19 @@ func (w *World) Sink(domain string, change ...func(*Sink)) *Sink {
 		w.T.Fatal(err)
 	}
 	w.T.Cleanup(func() { close(s.Ended); l.Close() })
-	go func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go s.Serve(conn)
-		}
-	}()
+	go s.Accept(l)
 	return s
+}
+
+// Accept serves the connections of a listener until it is closed.
+func (s *Sink) Accept(l net.Listener) {
+	for {
+		conn, err := l.Accept()
+		if err != nil {
+			return
+		}
+		go s.Serve(conn)
+	}
 }
 
 // Got returns what came so far.
