@@ -168,12 +168,14 @@ func (s *session) try(stdin string, args ...string) (out []byte, status string) 
 
 var (
 	randomUUID = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}`)
+	ownVersion = regexp.MustCompile(`\(Trivet [^,]+, SQLite\)`) // in the result of version()
 	timestamp  = regexp.MustCompile(`\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(\.\d+)?`)
 )
 
-// observe records the answer to a step, without what differs in each run.
+// observe records the answer to a step, without what differs in each run or build.
 func (s *session) observe(step, answer string) {
 	answer = randomUUID.ReplaceAllString(answer, "UUID")
+	answer = ownVersion.ReplaceAllString(answer, "(VERSION)")
 	answer = timestamp.ReplaceAllStringFunc(answer, hidePresent)
 	answer = strings.NewReplacer(s.id, "ID", "\n", `\n`, "\r", `\r`).Replace(answer)
 
