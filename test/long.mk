@@ -97,8 +97,8 @@ big: build ## fill a node with TRIVET_BIG of mail (2G), restart it, have others 
 memory: build ## let four accounts send the heaviest requests of each protocol, within 1 GiB
 	$(LONG) '^(TestHeaviestRequests|TestJMAPSendsTheAnnouncedSize)$$' ./test/mail
 
-backups: build ## inflict 90 mishaps on backups in S3, and restore whenever doctor calls them ok
-	$(LONG) '^TestBackupsThatAreOKRestore$$' ./test/cluster
+backups: build ## inflict 90 mishaps on backups in S3, and restore whenever doctor calls them ok; back up and restore a busy cluster
+	$(LONG) '^(TestBackupsThatAreOKRestore|TestBackupAndRestore)$$' ./test/cluster
 
 founding: build ## found 20 clusters in containers, and wipe a node of each, under kills and partitions (needs root)
 	$(LONG) $(DEFERRED_HERE)

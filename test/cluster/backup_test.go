@@ -63,6 +63,7 @@ type ledgerOf struct {
 
 // TestBackupAndRestore backs up three nodes on which mail and rows arrive all the time, with backups and nodes killed in the middle. Then
 // everything is destroyed, and what was acknowledged before the backup began has to come back, under the same UIDs.
+// 'make backups' runs it with more mail.
 func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{Flags: []string{"--pack-size", "4MiB", "--housekeeping", "1s"}}, "ann")
@@ -74,14 +75,15 @@ func TestBackupAndRestore(t *testing.T) {
 	sent, stop := &harness.SentMails{}, make(chan struct{})
 	var rows sequence
 	var wg sync.WaitGroup
+	pause := time.Duration(harness.Size(200, 5)) * time.Millisecond
 	for worker := range 3 {
-		wg.Go(func() { c.KeepSending(worker, []string{"ann"}, sent, 5*time.Millisecond, stop) })
+		wg.Go(func() { c.KeepSending(worker, []string{"ann"}, sent, pause, stop) })
 	}
 	wg.Go(func() { rows.keepInserting(c, stop) })
-	first.Wait("filled", func() bool { return len(sent.All()) > 300 })
+	first.Wait("filled", func() bool { return len(sent.All()) > harness.Size(30, 300) })
 
 	one := c.Nodes[1].BackUp(to)
-	large := harness.MailsTo("ann", 100, 1<<20) // longer than a slow backup takes to be killed
+	large := harness.MailsTo("ann", harness.Size(50, 100), 1<<20) // longer than a slow backup takes to be killed
 	harness.SendAll(t, first.At("smtp"), 4, large)
 	for _, m := range large {
 		sent.Add(m)
@@ -103,7 +105,7 @@ func TestBackupAndRestore(t *testing.T) {
 	before.box, before.inbox = first.ReadInbox("ann")
 	two := c.Nodes[2].BackUp(to)
 	t.Logf("%d messages and %d rows; the second backup stored %d KiB", len(before.mails), before.rows, two.New>>10)
-	first.Wait("filled beyond the backup", func() bool { return len(sent.All()) > len(before.mails)+50 })
+	first.Wait("filled beyond the backup", func() bool { return len(sent.All()) > len(before.mails)+harness.Size(10, 50) })
 	close(stop)
 	wg.Wait()
 	after, _ := first.ReadInbox("ann")

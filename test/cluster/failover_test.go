@@ -57,15 +57,19 @@ var outages = []outage{
 	}},
 }
 
-// TestFailover installs three nodes as the README says, sets up each way of docs/howto/failover.md, and
-// fails each node in turn while it leads. Clients that know only the service name work again during
-// the fault, and nothing acknowledged is lost or doubled. 'make failover' gives every node every fault,
-// and is the benchmark of the gaps.
+// TestFailover installs three nodes as the README says, puts HAProxy in front of them, and kills the
+// leader. Clients that know only the service name work again during the fault, and nothing acknowledged
+// is lost or doubled. 'make failover' sets up each way of docs/howto/failover.md, gives every node every
+// fault, and is the benchmark of the gaps.
 func TestFailover(t *testing.T) {
 	t.Parallel()
-	for name, setUp := range map[string]func(*installation) way{
-		"haproxy": withHAProxy, "keepalived": withKeepalived, "dns": withDNS,
-	} {
+	ways := map[string]func(*installation) way{"haproxy": withHAProxy}
+	if need.IsLong() {
+		ways["keepalived"] = withKeepalived
+		ways["dns"] = withDNS
+	}
+
+	for name, setUp := range ways {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			harness.Enclave(t, 4, func(network *harness.Network) {
@@ -79,11 +83,9 @@ func TestFailover(t *testing.T) {
 func (in *installation) survive(w way) {
 	users := startUsers(in)
 	var worst string
-	for round, o := range outages {
-		for node := range in.Nodes {
-			if need.IsLong() || node == round {
-				worst = in.fail(w, users, o, node)
-			}
+	for _, o := range outages[:harness.Size(1, len(outages))] {
+		for node := range harness.Size(1, len(in.Nodes)) {
+			worst = in.fail(w, users, o, node)
 		}
 	}
 	users.stop()
