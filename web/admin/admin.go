@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/concurrent"
 	"trivet/internal/base/crypt"
 	"trivet/storage"
 	"trivet/web"
@@ -49,6 +50,8 @@ type Admin struct {
 	sections []*section
 	actions  map[string]action
 	sure     *template.Template // confirmation page for irreversible actions
+
+	checkedDomains concurrent.Map // its keys are the domains whose DNS records the overview has found right
 }
 
 // New mounts the administration on a shell.
@@ -108,6 +111,8 @@ type call struct {
 	req    *http.Request
 	now    time.Time
 
+	checkedDomains *concurrent.Map // of the Admin
+
 	Removed []removedRow // what the page offers to restore
 
 	// The outcome of an action, which its page shows.
@@ -121,7 +126,8 @@ type call struct {
 
 func (a *Admin) call(r *http.Request, v *web.Visit) (*call, error) {
 	c := &call{Visit: v, ops: a.ops, store: a.store, guards: a.guards, req: r, now: a.now(),
-		Form: url.Values{}, scope: scope{all: v.Account.Admin}}
+		checkedDomains: &a.checkedDomains,
+		Form:           url.Values{}, scope: scope{all: v.Account.Admin}}
 	if c.scope.all {
 		return c, nil
 	}

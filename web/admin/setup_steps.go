@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"trivet/internal/base/dnspurpose"
@@ -23,8 +24,7 @@ type wizardChecks interface {
 type setupStep struct{ Title, Hint, Path string }
 
 // setupSteps returns the unfinished steps in the wizard's order, and the findings that no step
-// replaces. It asks the DNS only while the certificate or the backup is missing, so that the overview
-// of a finished server never waits for the network.
+// replaces.
 func (c *call) setupSteps(found findings) (steps []setupStep, rest findings) {
 	wizard, ok := c.ops.(wizardChecks)
 	if !ok {
@@ -43,10 +43,8 @@ func (c *call) setupSteps(found findings) (steps []setupStep, rest findings) {
 		found = slices.DeleteFunc(found, noBackup)
 	}
 
-	if len(steps) > 0 {
-		if step, open := c.recordsStep(wizard); open {
-			steps = slices.Insert(steps, 0, step)
-		}
+	if step, open := c.recordsStep(wizard, len(steps) == 0); open {
+		steps = slices.Insert(steps, 0, step)
 	}
 	return steps, found
 }
@@ -71,29 +69,49 @@ func (c *call) certificateStep(wizard wizardChecks) (step setupStep, open bool) 
 	return step, true
 }
 
-// recordsStep is open while a mail record of the visitor's domain fails, or none is known to be right.
-// As in 'domain check', a warning is no failure: a backup MX or a lenient DMARC policy may be intended.
-func (c *call) recordsStep(wizard wizardChecks) (step setupStep, open bool) {
-	ctx, cancel := context.WithTimeout(c.req.Context(), recordsTimeout)
+// recordsStep is open while a DNS record of the visitor's domain fails. If the DNS gives no answer,
+// it is open unless it is the last step. Once the records were right, the node stops asking, so that
+// the overview of a finished server does not wait for the network.
+func (c *call) recordsStep(wizard wizardChecks, last bool) (step setupStep, open bool) {
+	domain := textutil.DomainOf(c.Account.Address)
+	if _, closed := c.checkedDomains.Load(domain); closed {
+		return step, false
+	}
+
+	failing, answered := failingRecords(c.req.Context(), wizard, domain)
+	switch {
+	case len(failing) > 0:
+		hint := c.T("admin.step-records-failing", strings.Join(failing, ", "))
+		return setupStep{c.T("admin.step-records", domain), hint, "/setup"}, true
+	case !answered && !last:
+		return setupStep{c.T("admin.step-records-check", domain), c.T("admin.step-records-unknown"), "/setup"}, true
+	case answered:
+		c.checkedDomains.Store(domain, true)
+	}
+	return step, false
+}
+
+// failingRecords names the kinds of record for which 'domain check' fails, such as MX and SPF. A
+// warning is no failure: a backup MX or a lenient DMARC policy may be intended.
+func failingRecords(ctx context.Context, wizard wizardChecks, domain string) (kinds []string, answered bool) {
+	ctx, cancel := context.WithTimeout(ctx, recordsTimeout)
 	defer cancel()
 
-	domain := textutil.DomainOf(c.Account.Address)
-	step = setupStep{c.T("admin.step-records-check", domain), c.T("admin.step-records-unknown"), "/setup"}
 	records, err := wizard.CheckDomain(ctx, domain)
 	if err != nil {
-		return step, true
+		return nil, false
 	}
 
-	records = slices.DeleteFunc(records, func(r web.SetupRecord) bool { return !dnspurpose.IsMail(r.Purpose) })
-	count := map[string]int{}
+	answered = len(records) == 0 // a demo has none
 	for _, r := range records {
-		count[r.Status]++
+		kind := r.Type
+		if dnspurpose.IsMail(r.Purpose) {
+			kind = strings.ToUpper(r.Purpose)
+			answered = answered || r.Status != "warn" // a failed lookup is a warning
+		}
+		if r.Status == "fail" && !slices.Contains(kinds, kind) {
+			kinds = append(kinds, kind)
+		}
 	}
-	if count["fail"] == 0 {
-		return step, count["ok"] == 0 && len(records) > 0
-	}
-
-	step.Title = c.T("admin.step-records", domain)
-	step.Hint = c.T("wizard.right", count["ok"], len(records))
-	return step, true
+	return kinds, answered
 }

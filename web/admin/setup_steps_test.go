@@ -35,19 +35,27 @@ func findingsJSON(list string) string {
 
 const newServer = "warn backup-none, warn self-signed, warn self-signed, warn dav-untrusted"
 
+// newServerBench logs an administrator in, which visits the overview, before any record is published.
+func newServerBench(t *testing.T) *bench {
+	b := newBench(t)
+	b.answers["wizard.records"] = `[{"Purpose":"mx","Status":"fail"}]`
+	b = b.as("root@example.org")
+	*b.asked = nil
+	return b
+}
+
 func TestOverviewListsTheRemainingSteps(t *testing.T) {
 	const (
 		half  = `[{"Purpose":"mx","Status":"ok"},{"Purpose":"spf","Status":"fail"},{"Status":"warn"}]`
 		right = `[{"Purpose":"mx","Status":"ok"},{"Status":"warn"}]`
 	)
 	texts := []string{"All is well", "It is self-signed", "Phones refuse", "It expired", "There is no backup",
-		"Publish the DNS", "1 of 2", "Check the DNS", "could not be checked",
+		"Publish the DNS", "wrong: SPF.", "wrong: PTR.", "Check the DNS", "could not be checked",
 		"Get a certificate", "It is issued once", "Set up backups"}
 
-	b := newBench(t).as("root@example.org")
 	for name, c := range map[string]struct{ found, records, certificate, fails, want string }{
 		"new": {found: newServer, records: half,
-			want: "Publish the DNS, 1 of 2, Get a certificate, Set up backups"},
+			want: "Publish the DNS, wrong: SPF., Get a certificate, Set up backups"},
 		"ordered": {found: newServer, records: right, certificate: `{"Ordered":true}`,
 			want: "Get a certificate, It is issued once, Set up backups"},
 		"silent DNS": {found: "warn backup-none", fails: "wizard.records",
@@ -57,6 +65,11 @@ func TestOverviewListsTheRemainingSteps(t *testing.T) {
 		"a backup MX": {found: "warn backup-none",
 			records: `[{"Purpose":"mx","Status":"warn"},{"Purpose":"spf","Status":"ok"}]`,
 			want:    "Set up backups"},
+		"only the records are left": {found: "ok certificate-by", records: half,
+			want: "Publish the DNS, wrong: SPF."},
+		"no reverse name": {found: "ok certificate-by",
+			records: `[{"Purpose":"mx","Status":"ok"},{"Type":"PTR","Status":"fail"}]`,
+			want:    "Publish the DNS, wrong: PTR."},
 		"finished": {found: "ok certificate-by", fails: "wizard.records",
 			want: "All is well"},
 		"expired": {found: "fail certificate-ended, warn dav-untrusted",
@@ -70,10 +83,10 @@ func TestOverviewListsTheRemainingSteps(t *testing.T) {
 		"overdue first backup": {found: "fail backup-none",
 			want: "There is no backup"},
 	} {
+		b := newServerBench(t)
 		b.answers["doctor.quick"] = findingsJSON(c.found)
 		b.answers["wizard.records"] = c.records
 		b.answers["wizard.certificate"] = c.certificate
-		clear(b.fail)
 		b.fail[c.fails] = errors.New("no answer")
 
 		_, page := b.get("/admin")
@@ -86,6 +99,18 @@ func TestOverviewListsTheRemainingSteps(t *testing.T) {
 		if got := strings.Join(shown, ", "); got != c.want {
 			t.Errorf("%s: the overview shows %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestOverviewAsksTheDNSUntilItIsRight(t *testing.T) {
+	b := newServerBench(t)
+	for _, status := range []string{"fail", "warn", "ok", "ok"} {
+		b.answers["wizard.records"] = `[{"Purpose":"mx","Status":"` + status + `"}]`
+		b.get("/admin")
+	}
+
+	if got := strings.Count(strings.Join(*b.asked, "\n"), "wizard.records"); got != 3 {
+		t.Errorf("four visits asked the DNS %d times, want 3", got)
 	}
 }
 
