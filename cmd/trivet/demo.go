@@ -10,6 +10,7 @@ import (
 
 	"trivet/auth"
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/base/printable"
 	"trivet/node"
 	"trivet/node/config"
 	"trivet/node/datadir"
@@ -141,7 +142,7 @@ func (c nodeCommands) demo(ctx context.Context, s config.Settings, keep, fallbac
 		}
 
 		d.Try = d.commands(c.Dir)
-		return c.Print(d, d.text)
+		return c.printDemo(d)
 	})
 }
 
@@ -224,7 +225,28 @@ func (d demoInfo) commands(dir datadir.Dir) []string {
 	return append(try, fmt.Sprintf("%s account list --data %s", os.Args[0], dir))
 }
 
+func (c nodeCommands) printDemo(d demoInfo) error {
+	if isTerminal(printable.Unwrap(c.Out)) {
+		return c.Print(d, d.terminalText)
+	}
+	return c.Print(d, d.text)
+}
+
 func (d demoInfo) text(w io.Writer) {
+	d.printAccess(w)
+	d.printCommands(w)
+	d.printEnding(w)
+}
+
+// terminalText puts the addresses and passwords after the commands, which would push them off the screen.
+func (d demoInfo) terminalText(w io.Writer) {
+	d.printCommands(w)
+	fmt.Fprintln(w)
+	d.printAccess(w)
+	d.printEnding(w)
+}
+
+func (d demoInfo) printAccess(w io.Writer) {
 	fmt.Fprintf(w, "Trivet hosts %s on this machine, with %d messages.\n\n", d.Domain, d.Messages)
 	if len(d.Nodes) > 0 {
 		d.nodesText(w)
@@ -250,12 +272,16 @@ func (d demoInfo) text(w io.Writer) {
 			"\nOpen http://%s/ and log in: mail, databases, administration (as ann).\n",
 			address)
 	}
+}
 
+func (d demoInfo) printCommands(w io.Writer) {
 	fmt.Fprint(w, "\nTry:\n\n")
 	for _, command := range d.Try {
 		fmt.Fprintf(w, "  %s\n", command)
 	}
+}
 
+func (d demoInfo) printEnding(w io.Writer) {
 	fate := "is removed at the end"
 	if d.Kept {
 		fate = "is kept"

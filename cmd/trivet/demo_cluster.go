@@ -279,7 +279,7 @@ func (c nodeCommands) presentDemo(
 	}
 
 	d.Try = d.commands(first.Dir)
-	if err := c.Print(d, d.text); err != nil {
+	if err := c.printDemo(d); err != nil {
 		return err
 	}
 

@@ -179,3 +179,17 @@ func TestDemoText(t *testing.T) {
 		}
 	}
 }
+
+func TestDemoAtATerminalEndsWithTheLogin(t *testing.T) {
+	d := demoInfo{Listen: demoSettings().Listen, Accounts: demoAccounts(), Try: make([]string, 30)}
+	var text strings.Builder
+	d.terminalText(&text)
+
+	lines := strings.Split(text.String(), "\n")
+	screen := strings.Join(lines[len(lines)-24:], "\n")
+	for _, want := range []string{"Open http://127.0.0.1:8080/", d.Accounts[0].Password} {
+		if !strings.Contains(screen, want) {
+			t.Errorf("the last screen lacks %q:\n%s", want, screen)
+		}
+	}
+}
