@@ -72,6 +72,7 @@ func TestPublish(t *testing.T) {
 		"a second time": `publish; rm -r registry; refused 'published already'; test ! -e registry`,
 
 		"another commit":    `refused 'has no section' 1.2.3 0123456789` + nothingPublished,
+		"a short commit":    `refused 'is no commit' 1.2.3 abc` + nothingPublished,
 		"another version":   `refused 'has no trivet-1.2.2.oci.tar' 1.2.2 0123456789` + nothingPublished,
 		"a damaged file":    `truncate -s 1 bin/package/*.deb; refused 'differs from its checksums'` + nothingPublished,
 		"GitHub is failing": `export FAILING='release list'; refused 'gh has failed'` + nothingPublished,
