@@ -105,7 +105,11 @@ func (s *session) sieveActions(message string) string {
 
 // deliver sends a message to the program's account, and returns the code of the reply.
 func (s *session) deliver(message string) string {
-	err := s.Inbound(sampleSender, s.address(), []byte(strings.ReplaceAll(message, "\n", "\r\n")))
+	return s.replyCode(s.Inbound(sampleSender, s.address(), []byte(strings.ReplaceAll(message, "\n", "\r\n"))))
+}
+
+// replyCode returns the SMTP code for the result of a delivery.
+func (s *session) replyCode(err error) string {
 	if refusal, ok := errors.AsType[*textproto.Error](err); ok {
 		return strconv.Itoa(refusal.Code)
 	}

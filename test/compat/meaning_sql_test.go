@@ -211,9 +211,14 @@ func formatRow(row [][]byte) string {
 // observeMail reads the columns of the program's account from a view of the database mail.
 func (s *session) observeMail(view, columns string) {
 	query := fmt.Sprintf("SELECT %s FROM %s WHERE account = '%s' ORDER BY %[1]s", columns, view, s.address())
+	s.observe("rows of mail."+view, s.queryMail(query))
+}
+
+// queryMail returns the result of a query on the database mail, as CSV.
+func (s *session) queryMail(query string) string {
 	out, err := s.Exec(s.T.Context(), "sql", "--data", s.Data, "-d", "mail", "--csv", "-c", query).CombinedOutput()
 	if err != nil {
 		s.T.Fatalf("%s: %v: %s", query, err, out)
 	}
-	s.observe("rows of mail."+view, string(out))
+	return string(out)
 }

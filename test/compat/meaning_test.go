@@ -26,13 +26,20 @@ type program struct {
 	run   func(*session) // with each release, on equal copies of what was stored
 }
 
-// programKinds has the functions that find the programs of each kind.
-var programKinds = map[string]func(*testing.T, inputs) []program{
-	"sql":          sqlPrograms,
-	"sieve":        sievePrograms,
-	"imports":      importPrograms,
-	"hooks":        hookPrograms,
-	"applications": applicationPrograms,
+// programKind is a set of programs that share a node.
+type programKind struct {
+	find      func(*testing.T, inputs) []program
+	sendsMail bool // to servers of the test; otherwise outgoing mail stays in the queue
+}
+
+// programKinds has the kinds by name.
+var programKinds = map[string]programKind{
+	"addresses":    {find: addressPrograms, sendsMail: true},
+	"sql":          {find: sqlPrograms},
+	"sieve":        {find: sievePrograms},
+	"imports":      {find: importPrograms},
+	"hooks":        {find: hookPrograms},
+	"applications": {find: applicationPrograms},
 }
 
 // TestUpgradeKeepsMeaning stores a release's own programs with that release, and compares what they
@@ -45,16 +52,16 @@ func TestUpgradeKeepsMeaning(t *testing.T) {
 		old := earlierBinary(t, commit)
 		in := readInputs(t, earlierSource(t, commit))
 
-		for kind, find := range programKinds {
-			t.Run(kind+"-"+commit, func(t *testing.T) {
+		for name, kind := range programKinds {
+			t.Run(name+"-"+commit, func(t *testing.T) {
 				t.Parallel()
-				file := filepath.Join("testdata", "meaning", "corrections", commit, kind+".txt")
+				file := filepath.Join("testdata", "meaning", "corrections", commit, name+".txt")
 				corrections := readCorrections(t, file)
-				programs := find(t, in)
+				programs := kind.find(t, in)
 
-				data := storePrograms(t, old, programs)
-				before := runPrograms(t, old, data, programs)
-				after := runPrograms(t, harness.Binary, data, programs)
+				data := storePrograms(t, kind.node(t, old), programs)
+				before := runPrograms(t, kind.node(t, old), data, programs)
+				after := runPrograms(t, kind.node(t, harness.Binary), data, programs)
 				t.Logf("%d programs, %d answers", len(programs), len(before))
 
 				for _, problem := range unexplained(before, after, corrections) {
@@ -66,8 +73,7 @@ func TestUpgradeKeepsMeaning(t *testing.T) {
 }
 
 // storePrograms returns the data directory of a stopped node that has the programs.
-func storePrograms(t *testing.T, binary string, programs []program) string {
-	n := meaningNode(t, binary)
+func storePrograms(t *testing.T, n *harness.Node, programs []program) string {
 	n.SetUp()
 	n.Start()
 	defer n.Stop()
@@ -77,9 +83,7 @@ func storePrograms(t *testing.T, binary string, programs []program) string {
 }
 
 // runPrograms runs the programs on a copy of a data directory.
-func runPrograms(t *testing.T, binary, data string, programs []program) []observation {
-	n := meaningNode(t, binary)
-
+func runPrograms(t *testing.T, n *harness.Node, data string, programs []program) []observation {
 	// Without its stamp, the copy opens as after an upgrade in place.
 	err := errors.Join(os.CopyFS(n.Data, os.DirFS(data)), os.RemoveAll(filepath.Join(n.Data, "stamp")))
 	if err != nil {
@@ -118,11 +122,14 @@ func inSessions(t *testing.T, n *harness.Node, programs []program, do func(*sess
 	return slices.Concat(observed...)
 }
 
-// meaningNode prepares a node that sends no mail out.
-func meaningNode(t *testing.T, binary string) *harness.Node {
+// node prepares a node for programs of this kind.
+func (k programKind) node(t *testing.T, binary string) *harness.Node {
 	n := &harness.Node{T: t, Binary: binary, Data: t.TempDir(), Listen: harness.UsualListeners(t)}
 	n.Listen["sql"] = freeport.Addr(t)
-	n.Flags = append([]string{"--queue-connections", "0", "--listen", n.ListenFlag()}, harness.AllowLoopback...)
+	n.Flags = append([]string{"--listen", n.ListenFlag()}, harness.AllowLoopback...)
+	if !k.sendsMail {
+		n.Flags = append(n.Flags, "--queue-connections", "0")
+	}
 	return n
 }
 
