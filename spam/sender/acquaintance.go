@@ -77,7 +77,10 @@ func (a *Acquaintance) impersonation(
 	if len(known.Domains)+len(known.Names) == 0 {
 		return nil, err
 	}
-	return threat.Personal(threat.AuthorOf(m.Structure.Envelope, m.Domain != ""), known), err
+
+	author := threat.AuthorOf(m.Structure.Envelope, m.Domain != "")
+	namesakes := known.Names[threat.PlainName(author.Name)]
+	return allowForService(m, a.Host.lists(ctx), namesakes, threat.Personal(author, known)), err
 }
 
 // contactsOf returns an account's contacts. It caches them if the store can report changes.

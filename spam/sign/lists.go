@@ -97,3 +97,6 @@ func (l *Lists) Shared(host string) bool {
 	return l.providers.has(host) || l.freemail.has(host) || l.trackers.has(host) ||
 		l.tenants.has(host) || l.shorteners.has(host) || l.hosters.has(host)
 }
+
+// Freemail reports whether anybody can get a mailbox at domain.
+func (l *Lists) Freemail(domain string) bool { return l.freemail.has(domain) }

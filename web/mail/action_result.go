@@ -22,6 +22,8 @@ type actionResult struct {
 	Undo     []string
 	OutboxID int64     // outbox entry of a message that can still be recalled
 	Until    time.Time // when the messages return or are sent
+
+	blocked []string // see [backend.nameBlocked]; not in the URL
 }
 
 // maxUndo limits the bytes of Undo in a URL. Messages that were moved together have consecutive
@@ -46,6 +48,9 @@ func (a *actionResult) text(v *web.Visit, folders folderList) string {
 	}
 	if f := folders.ByID(a.Into); f.ID != 0 {
 		text += " · " + v.T(f.Label)
+	}
+	if len(a.blocked) > 0 {
+		text += " · " + v.T("mail.blocked-senders", strings.Join(a.blocked, ", "))
 	}
 	if !a.Until.IsZero() {
 		text += " " + v.Moment(a.Until)

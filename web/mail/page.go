@@ -63,7 +63,10 @@ func (m *backend) newPage(r *http.Request, v *web.Visit) (*pageData, error) {
 		p.Away = &away
 	}
 	p.Folders, err = m.folders(r.Context(), v)
-	return p, err
+	if err != nil {
+		return nil, err
+	}
+	return p, m.nameBlocked(r.Context(), v, p.Result, p.Folders)
 }
 
 func (m *backend) render(
