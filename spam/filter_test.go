@@ -195,3 +195,27 @@ func TestReviewersHaveTheLastWord(t *testing.T) {
 		t.Errorf("got %+v, want accept, and defer with \"come again\"", v)
 	}
 }
+
+func TestClassifierDoesNotRefuseAProvenAuthor(t *testing.T) {
+	for name, test := range map[string]struct {
+		policy Policy
+		others float64
+		want   Action
+	}{
+		"by default":           {DefaultPolicy(), 1, Junk},
+		"other checks suffice": {DefaultPolicy(), 8, Reject},
+		"a stricter policy":    {Policy{Junk: 0.9, Defer: 1, Reject: 0.99}, 1, Reject},
+		"a policy that defers": {Policy{Junk: 0.9, Defer: 0.99, Reject: 1}, 1, Defer},
+		"a policy of no Junk":  {Policy{Junk: 1, Defer: 1, Reject: 0.999}, 1, Reject},
+	} {
+		f := Filter{
+			Checks:   []Check{says("a", test.others)},
+			Content:  contentOf{Personal: 11, Mature: true, Floor: math.Inf(-1), Text: "learned"},
+			Policies: func(context.Context, Recipient) (Policy, error) { return test.policy, nil },
+		}
+		m := &Message{Recipients: []Recipient{bob}, Authentication: Authentication{Domain: "pay.example"}}
+		if got := f.Judge(t.Context(), m)[0].Action; got != test.want {
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
+		}
+	}
+}

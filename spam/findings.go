@@ -46,7 +46,9 @@ func (found *findings) verdicts(ctx context.Context, m *Message, policies []Poli
 			all[i].settle(p, found.scan, personal, neutral())
 			all[i].Action = Accept
 		} else {
-			all[i].settle(p, found.scores, personal, opinion(to))
+			o := opinion(to)
+			o.Mature = o.Mature && (m.Domain == "" || p.prefersRefusal()) // a proven author can be rescued from Junk
+			all[i].settle(p, found.scores, personal, o)
 		}
 		all[i].decide(p, personal, m.Quarantined)
 	}

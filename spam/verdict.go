@@ -116,6 +116,11 @@ type Policy struct {
 // DefaultPolicy returns the policy that applies unless another is configured.
 func DefaultPolicy() Policy { return Policy{Junk: 0.9, Defer: 1, Reject: 0.999} }
 
+// prefersRefusal reports whether p refuses more mail than the default, or has no Junk to use instead.
+func (p Policy) prefersRefusal() bool {
+	return p.Reject < DefaultPolicy().Reject || p.Defer < 1 || p.Junk >= 1
+}
+
 // action returns the action for a probability. Rejecting and deferring use withoutContent, which
 // excludes the spam points of a model that is not mature.
 func (p Policy) action(probability, withoutContent, threshold float64) Action {
