@@ -96,9 +96,13 @@ func (g *Guard) Check(ctx context.Context, m *spam.Message) ([]spam.Reason, erro
 	reasons = append(reasons, threat.Phishing(author, links, organizations(domains))...)
 	allowForList(m, reasons)
 
+	form := isOwnForm(m, lists, reasons)
+	excused := func(r spam.Reason) bool { return form && blamesReplyTo(r) }
+	reasons = slices.DeleteFunc(reasons, excused)
+
 	signs := lists.FindAdjusted(m, author, body, func(group []spam.Reason) []spam.Reason {
 		allowForList(m, group)
-		return withoutImplied(group, reasons)
+		return withoutImplied(slices.DeleteFunc(group, excused), reasons)
 	})
 	reasons = append(reasons, signs...)
 	reasons = withoutImplied(reasons, reasons)

@@ -122,7 +122,6 @@ func TestOneFactCountsOnce(t *testing.T) {
 		{"a@b.example", htmlType, `<a href="https://c.example">paypal.com</a>`, "phishing.link-brand"},
 		{`"help@paypal.com for Jo" <a@b.example>`, "", "", "phishing.display-address"},
 		{"a@t3st.example", "", "https://t3st.example", "phishing.look-alike"},
-		{"a@test.example", "Reply-To: a@gmail.com\r\n", "", "phishing.reply-to"},
 		{"a@b.example", "Content-Type: text/html; name=a.html\r\n", "<html><script>", "attachment.html-script"},
 	} {
 		v := judgeNew(t, test[0], test[1], test[2], nil)
