@@ -57,11 +57,18 @@ func (m *mail) isNewsletter(hosts []string) bool {
 // linkTo formats the host of the first link that is in list, or returns "" if there is none.
 func (m *mail) linkTo(list *domains, format string) string {
 	for i, l := range m.foreign {
-		if (i == 0 || l.Host != m.foreign[i-1].Host) && list.has(l.Host) {
+		if (i == 0 || l.Host != m.foreign[i-1].Host) && list.has(l.Host) && !m.isOwnTenant(l.Host) {
 			return fmt.Sprintf(format, l.Host)
 		}
 	}
 	return ""
+}
+
+// isOwnTenant reports whether host belongs to the trial account of a proven author, which sign.tenant
+// counts already. App Engine gives an application one name for mail and another for pages.
+func (m *mail) isOwnTenant(host string) bool {
+	return m.author.Proven && m.lists.tenants.has(m.domain) &&
+		host == strings.Replace(m.domain, ".appspotmail.com", ".appspot.com", 1)
 }
 
 func shortener(m *mail) string {
