@@ -26,7 +26,7 @@ type Greylist struct {
 var wrongWith = []string{"rdns.", "helo.", "spf.", "list.", "rate"}
 
 // looksWrong returns the names of the reasons that make a contact suspicious. It returns none for
-// an authenticated From domain.
+// an authenticated From domain, or if only an SPF record is missing.
 func looksWrong(m *spam.Message, verdicts []spam.Verdict) []string {
 	if m.DMARC == "pass" || m.DKIMAligned {
 		return nil
@@ -40,7 +40,12 @@ func looksWrong(m *spam.Message, verdicts []spam.Verdict) []string {
 		}
 	}
 	slices.Sort(found)
-	return slices.Compact(found)
+	found = slices.Compact(found)
+
+	if slices.Equal(found, []string{"spf.none"}) && m.DMARC != "fail" {
+		return nil
+	}
+	return found
 }
 
 // A network or domain skips greylisting once it has sent goodSender ham messages, and goodRatio

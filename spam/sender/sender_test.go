@@ -282,6 +282,7 @@ func TestGreylist(t *testing.T) {
 		t.Helper()
 		m := mailFrom(t, "a@example.net", "", "")
 		m.Authentication = spam.Authentication{SPF: "none", DMARC: "none"}
+		m.ReverseResult = "permerror"
 		m.Received = noon.Add(at)
 		if change != nil {
 			change(m)
@@ -303,6 +304,8 @@ func TestGreylist(t *testing.T) {
 		want   string
 	}{
 		{"proven", 0, func(m *spam.Message) { m.DMARC = "pass" }, "accept"},
+		{"only without SPF", 0, func(m *spam.Message) { m.ReverseResult = "pass" }, "accept"},
+		{"without SPF, and forged", 0, func(m *spam.Message) { m.ReverseResult, m.DMARC = "pass", "fail" }, "defer"},
 		{"first", 0, nil, "defer"}, {"too early", delay - time.Second, nil, "defer"}, {"in time", delay, nil, "accept"}, {"after that", delay + time.Second, nil, "accept"},
 		{"another sender", delay, func(m *spam.Message) { m.MailFrom = "b@example.net" }, "defer"},
 		{"another recipient", delay, func(m *spam.Message) { m.Recipients[0].Address = "bob@test.example" }, "defer"},

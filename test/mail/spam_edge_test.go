@@ -52,8 +52,9 @@ func TestGreylist(t *testing.T) {
 	c := newEdgeCluster(t, 3, `lists.vouched.example. IN TXT "v=spf1 ip4:127.0.0.0/16 -all"`, `other.vouched.example. IN TXT "v=spf1 ip4:127.0.0.0/16 -all"`,
 		"1.3.0.127.in-addr.arpa. IN PTR mail1.home.test.", "mail1.home.test. IN A 127.0.3.1")
 	first, other := c.Nodes[0], c.Nodes[1]
+	nameless := []string{"--local-interface", "127.0.0.77"} // a client without reverse DNS
 	send := func(n *harness.Node, subject string) string {
-		return swaks(n, "a@plain.example", spamLetter("a@plain.example", subject, "", "Hello."))
+		return swaks(n, "a@plain.example", spamLetter("a@plain.example", subject, "", "Hello."), nameless...)
 	}
 	if out := send(first, "local"); !strings.Contains(out, "250 2.0.0") {
 		t.Fatalf("loopback is put off as it is:\n%s", out)
@@ -71,15 +72,15 @@ func TestGreylist(t *testing.T) {
 	if out := send(other, "one"); !strings.Contains(out, "250 2.0.0") {
 		t.Fatalf("it comes again, at another node:\n%s", out)
 	}
-	if out := swaks(c.Nodes[2], "a@here.example", spamLetter("a@here.example", "proven", "", "Hello.")); !strings.Contains(out, "250 2.0.0") {
+	if out := swaks(c.Nodes[2], "a@here.example", spamLetter("a@here.example", "proven", "", "Hello."), nameless...); !strings.Contains(out, "250 2.0.0") {
 		t.Errorf("a sender that DMARC proves:\n%s", out)
 	}
 	b := "b@plain.example"
-	if out := swaks(first, b, spamLetter(b, "two", "", "Hello.")); !strings.Contains(out, "451 4.7.1") {
+	if out := swaks(first, b, spamLetter(b, "two", "", "Hello."), nameless...); !strings.Contains(out, "451 4.7.1") {
 		t.Errorf("another sender:\n%s", out)
 	}
 	first.Command("", "spam", "settings", "--greylist-good", "127.0.0.0/8")
-	if out := swaks(first, b, spamLetter(b, "two", "", "Hello.")); !strings.Contains(out, "250 2.0.0") {
+	if out := swaks(first, b, spamLetter(b, "two", "", "Hello."), nameless...); !strings.Contains(out, "250 2.0.0") {
 		t.Errorf("from a good network:\n%s", out)
 	}
 	first.Command("", "spam", "settings", "--greylist-good", "none")
@@ -98,8 +99,8 @@ func TestGreylist(t *testing.T) {
 			t.Errorf("%s from another network:\n%s", sender, out)
 		}
 	}
-	if out := from("127.0.3.1", "c@plain.example"); !strings.Contains(out, "451 4.7.1") || strings.Contains(out, "rdns.") {
-		t.Errorf("the server of a company with the name Home:\n%s", out)
+	if out := from("127.0.3.1", "c@plain.example"); !strings.Contains(out, "250 2.0.0") {
+		t.Errorf("the server of a company with the name Home, which lacks only SPF:\n%s", out)
 	}
 	c.Settle()
 	c.Agree()
