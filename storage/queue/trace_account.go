@@ -119,11 +119,12 @@ func (r *TrailRow) storedOutcomes(c *engine.Conn) ([]mailtrace.Outcome, error) {
 	return outcomes, err
 }
 
-// readReasons adds the three strongest signs of spam. They are deleted with the message.
+// readReasons adds three reasons: why allowing the sender did not apply, and the strongest signs of spam.
+// They are deleted with the message.
 func (s *storedCopy) readReasons(c *engine.Conn) error {
 	return c.Rows(`SELECT name, text FROM spam_reason WHERE message_id = ? AND account_id = ?
-		AND points > 0 ORDER BY n LIMIT 3`, func(st *sqlite.Stmt) bool {
+		AND (points > 0 OR name = ?3) ORDER BY name <> ?3, n LIMIT 3`, func(st *sqlite.Stmt) bool {
 		s.Reasons = append(s.Reasons, mailtrace.Reason{Name: st.ColumnText(0), Text: st.ColumnText(1)})
 		return true
-	}, s.message, s.account)
+	}, s.message, s.account, mailtrace.ReasonUnconfirmed)
 }

@@ -8,6 +8,7 @@ import (
 
 	"trivet/internal/base/textutil"
 	"trivet/internal/feature/correction/state"
+	"trivet/internal/mail/mailtrace"
 	"trivet/spam"
 	"trivet/spam/threat"
 	"trivet/storage"
@@ -16,7 +17,7 @@ import (
 // Decide implements [spam.Lists]. A rule overrules corrections, except that a user's Junk overrules what
 // an administrator has allowed.
 func (s Service) Decide(ctx context.Context, m *spam.Message, to spam.Recipient, p spam.Policy) ([]spam.Reason, error) {
-	rule, err := s.ruleFor(ctx, m, to.Address)
+	rule, err := s.ruleFor(ctx, m, to.Address, isConfirmed)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", spam.ErrTemporary, err)
 	}
@@ -27,10 +28,25 @@ func (s Service) Decide(ctx context.Context, m *spam.Message, to spam.Recipient,
 	}
 
 	corrected, err := s.corrected(ctx, m, to)
+	if err == nil && len(corrected) == 0 && rule.Action == "" {
+		return s.unconfirmed(ctx, m, to.Address)
+	}
 	if len(corrected) == 0 || corrected[0].Name == spam.ReasonBlocked && p.Junk >= 1 {
 		return reasonsOf(rule), err
 	}
 	return corrected, err
+}
+
+// unconfirmed returns a reason without points if a rule would allow m, had its author been confirmed.
+func (s Service) unconfirmed(ctx context.Context, m *spam.Message, address string) ([]spam.Reason, error) {
+	rule, err := s.ruleFor(ctx, m, address, func(m *spam.Message) bool { return len(m.Author) == 1 })
+	if rule.Action != state.Allow {
+		return nil, err
+	}
+
+	text := reasonsOf(rule)[0].Text + ", but neither SPF nor DKIM confirms that sender: " +
+		"ask the sender to correct those records, or move the message out of Junk"
+	return []spam.Reason{{Name: mailtrace.ReasonUnconfirmed, Text: text}}, nil
 }
 
 // corrected is like [Service.CheckFor], and also applies an account's corrections to the mail that it forwards.
@@ -47,14 +63,14 @@ func (s Service) corrected(ctx context.Context, m *spam.Message, to spam.Recipie
 
 // ruleFor returns the rule of the narrowest scope that has one for a message, or the zero Rule. An
 // account cannot lift a rejection.
-func (s Service) ruleFor(ctx context.Context, m *spam.Message, address string) (state.Rule, error) {
+func (s Service) ruleFor(ctx context.Context, m *spam.Message, address string, confirmed confirmation) (state.Rule, error) {
 	var found [3]state.Rule
 	for i, scope := range [...]string{address, textutil.DomainOf(address), state.Server} {
 		rules, err := s.Store.Corrections.Rules(ctx, scope)
 		if err != nil {
 			return state.Rule{}, err
 		}
-		found[i] = matchRule(m, rules)
+		found[i] = matchRule(m, rules, confirmed)
 	}
 
 	wider := cmp.Or(found[1], found[2])
@@ -66,7 +82,7 @@ func (s Service) ruleFor(ctx context.Context, m *spam.Message, address string) (
 
 // matchRule returns the most specific rule of one scope for a message, or the zero Rule. Any address that
 // the message gives for its sender can block it, but only a confirmed author can allow it.
-func matchRule(m *spam.Message, rules map[string]state.Rule) state.Rule {
+func matchRule(m *spam.Message, rules map[string]state.Rule, confirmed confirmation) state.Rule {
 	if len(rules) == 0 {
 		return state.Rule{}
 	}
@@ -78,7 +94,7 @@ func matchRule(m *spam.Message, rules map[string]state.Rule) state.Rule {
 
 	for i, address := range append(addresses, m.MailFrom) {
 		for _, name := range namesOf(address) {
-			if r, listed := rules[name]; listed && (r.Action != state.Allow || i == 0 && isConfirmed(m)) {
+			if r, listed := rules[name]; listed && (r.Action != state.Allow || i == 0 && confirmed(m)) {
 				return r
 			}
 		}
@@ -111,6 +127,9 @@ func asciiDomain(domain string) string {
 	}
 	return strings.ToLower(domain)
 }
+
+// confirmation reports whether a rule may allow the author of a message.
+type confirmation func(*spam.Message) bool
 
 // isConfirmed reports whether the domain of a message's only author stands behind it.
 func isConfirmed(m *spam.Message) bool {

@@ -23,7 +23,7 @@ func TestRulesDecide(t *testing.T) {
 	for _, c := range []struct{ rules, movedTo, author, origin, want string }{
 		{"* allow App.Example", "", robot, proven, allowed},
 		{"* allow app.example", "", robot, bySPF, allowed},
-		{"* allow app.example", "", robot, unproven, ""},
+		{"* allow app.example", "", robot, unproven, "sender.unconfirmed"},
 		{"* allow evil.example", "", robot, unproven, ""},
 		{"* allow app.example", "", robot + ", eve@evil.example", proven, ""},
 		{"* block *@app.example", "", "a@news.app.example", forger, blocked},

@@ -68,6 +68,10 @@ type Outcome struct {
 	Remedy string `json:"remedy,omitempty"`
 }
 
+// ReasonUnconfirmed names the reason that says why a list of allowed senders did not apply. Traces show it
+// although it has no points.
+const ReasonUnconfirmed = "sender.unconfirmed"
+
 // Reason is a reason of a spam verdict.
 type Reason struct {
 	Name string `json:"name"`
