@@ -84,7 +84,7 @@ func (l replicatedLog) Propose(ctx context.Context, command []byte) ([]byte, err
 		return nil, precondition.ErrTermEnded
 	}
 	if err != nil {
-		return nil, StorageError(err)
+		return nil, serviceError(err)
 	}
 	return result.Value, nil
 }
@@ -160,6 +160,16 @@ var kindsOfLog = [...]struct {
 	{raft.ErrNotLeader, storage.KindUnavailable, "try again in a moment"},
 	{raft.ErrUnavailable, storage.KindUnavailable, "try again in a moment"},
 	{raft.ErrClosed, storage.KindUnavailable, "the node is stopping; try again in a moment"},
+}
+
+// serviceError is like [StorageError] for a read or a write, which names no node. A missing member then
+// means that this node cannot serve, and not that the user's object is missing.
+func serviceError(err error) error {
+	converted := StorageError(err)
+	if errors.Is(err, raft.ErrNotMember) && storage.KindOf(converted) == storage.KindNotFound {
+		return &storage.Error{Op: "reach the cluster", Kind: storage.KindUnavailable, Hint: "ask another node", Err: err}
+	}
+	return converted
 }
 
 // StorageError converts a raft error to a [storage.Error] with a matching kind and hint.

@@ -47,6 +47,7 @@ func TestRetries(t *testing.T) {
 		{"a fault", []error{of(raft.ErrUnavailable)}, 1, storage.KindUnavailable},
 		{"a fault in the middle", []error{fault}, 1, storage.KindUnknown},
 		{"too large", []error{of(raft.ErrTooLarge)}, 1, storage.KindTooLarge},
+		{"just removed", []error{of(raft.ErrNotMember)}, 1, storage.KindUnavailable},
 		{"stopping", []error{of(raft.ErrClosed)}, 1, storage.KindUnavailable},
 		{"perhaps kept, then refused", []error{of(raft.ErrUnknown), of(raft.ErrDiskFull)}, 2,
 			storage.KindUnknown},

@@ -30,7 +30,7 @@ func (r *Replica) WaitReady(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return StorageError(err)
+			return serviceError(err)
 		case <-tick.C:
 		}
 	}
@@ -47,7 +47,7 @@ func (r *Replica) Healthy(ctx context.Context) error {
 			return err
 		}
 	} else if err != nil {
-		return StorageError(err)
+		return serviceError(err)
 	}
 	return r.Room()
 }
@@ -79,7 +79,7 @@ func (r *Replica) ReadBarrier(ctx context.Context) error {
 		}
 		pause := electionBackoff.After(tries)
 		if !r.electing(err) || time.Now().After(deadline) || !awaitLeader(ctx, r.Raft, pause) {
-			return StorageError(err)
+			return serviceError(err)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func (r *Replica) AskSQL(
 		return nil, false, nil
 	}
 	if err != nil {
-		return nil, true, StorageError(err)
+		return nil, true, serviceError(err)
 	}
 	if len(answer) < 8 {
 		return nil, true, StorageError(fmt.Errorf("ask the leader: %w", io.ErrUnexpectedEOF))
