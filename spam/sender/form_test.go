@@ -19,6 +19,7 @@ func TestContactFormNamesItsVisitor(t *testing.T) {
 		{"form@test.example", failDMARC, spam.Junk, "dmarc.fail phishing.reply-to sender.first"},
 		{`"test.example" <post@forms.test>`, nil, spam.Accept, "dmarc.pass phishing.own-name sender.first"},
 		{`"test.example" <eve@yahoo.com>`, nil, spam.Junk, "dmarc.pass phishing.own-name sender.first sign.reply-freemail"},
+		{`"Jo at test.example" <jo@evil.test>`, nil, spam.Junk, "dmarc.pass phishing.own-name sender.first sign.reply-freemail"},
 		{"post@forms.test", nil, spam.Accept, "dmarc.pass sender.first sign.reply-freemail"},
 	} {
 		v := judgeNew(t, test.from, "Reply-To: omar@gmail.com\r\n", "Can you repair a table?", test.change)

@@ -93,10 +93,11 @@ func (g *Guard) Check(ctx context.Context, m *spam.Message) ([]spam.Reason, erro
 	files, fileErr := g.files(ctx, m)
 	reasons = append(reasons, files...)
 	author := threat.AuthorOf(m.Structure.Envelope, m.Domain != "")
-	reasons = append(reasons, threat.Phishing(author, links, organizations(domains))...)
+	hosted := organizations(domains)
+	reasons = append(reasons, threat.Phishing(author, links, hosted)...)
 	allowForList(m, reasons)
 
-	form := isOwnForm(m, lists, reasons)
+	form := isOwnForm(m, author.Name, hosted, lists, reasons)
 	excused := func(r spam.Reason) bool { return form && blamesReplyTo(r) }
 	reasons = slices.DeleteFunc(reasons, excused)
 
