@@ -28,7 +28,7 @@ func (s Service) Decide(ctx context.Context, m *spam.Message, to spam.Recipient,
 	}
 
 	corrected, err := s.corrected(ctx, m, to)
-	if err == nil && len(corrected) == 0 && rule.Action == "" {
+	if err == nil && len(corrected) == 0 && rule.Action == "" && !isConfirmed(m) {
 		return s.unconfirmed(ctx, m, to.Address)
 	}
 	if len(corrected) == 0 || corrected[0].Name == spam.ReasonBlocked && p.Junk >= 1 {
