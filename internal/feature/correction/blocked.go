@@ -7,7 +7,7 @@ import (
 	"trivet/storage"
 )
 
-// Blocked returns the address of whoever wrote a stored message, if the account blocks such mail, and
+// Blocked returns the From address of a stored message, if the account blocks such mail, and
 // otherwise "". The caller checks that the account may read the message.
 func (s Service) Blocked(ctx context.Context, account storage.Account, message int64) (string, error) {
 	m, err := s.read(ctx, message)
