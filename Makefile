@@ -32,8 +32,8 @@ check: vet ## gofmt, go vet and the short tests that a change affects
 test: build ## test the main jobs of the binary, and the packages on their paths; needs only Go
 	$(info Testing. The first run compiles the tests too, for a few minutes.)
 	@$(SHORT_TEST) ./test $(CORE)
-	@echo 'Left out: the packages of the command line, the node, the webmail, backups, other features and helpers.'
-	@echo '"make test-rest" tests those, and also needs only Go. "make test-all" adds the skipped tests and the system tests.'
+	@echo 'Left out: the packages of the command line, the node, the webmail, backups, other features and helpers.'; \
+	echo '"make test-rest" tests those, and also needs only Go. "make test-all" adds the skipped tests and the system tests.'
 
 test-all: test test-rest lint test-slow test-system test-race ## also the other packages, linters, outside clients, browsers, upgrades, faults and races
 
