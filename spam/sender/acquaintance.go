@@ -123,13 +123,14 @@ func (a *Acquaintance) readContacts(ctx context.Context, account int64) (threat.
 }
 
 // Review implements [spam.Reviewer]. It records the sender of an accepted first message as known.
+// A sender under a contact's name stays unknown, because known senders are not checked for impersonation.
 func (a *Acquaintance) Review(_ context.Context, m *spam.Message, verdicts []spam.Verdict) error {
 	address := m.Sender()
 	if address == "" || len(address) > storage.MaxReputationName || m.Trial {
 		return nil
 	}
 	for _, v := range verdicts {
-		fresh := hasReason(v, "sender.first")
+		fresh := hasReason(v, "sender.first") && !hasReason(v, reasonKnownName)
 		if fresh && v.Action == spam.Accept && v.Recipient.Account != 0 && !v.Had {
 			a.Ledger.Remember(storage.KnownSender{Account: v.Recipient.Account, Address: address,
 				How: storage.SenderSeen})

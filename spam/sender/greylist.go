@@ -42,7 +42,7 @@ func looksWrong(m *spam.Message, verdicts []spam.Verdict) []string {
 	slices.Sort(found)
 	found = slices.Compact(found)
 
-	if slices.Equal(found, []string{"spf.none"}) && m.DMARC != "fail" {
+	if slices.Equal(found, []string{"spf.none"}) && m.ReverseResult == "pass" && m.DMARC != "fail" {
 		return nil
 	}
 	return found

@@ -306,6 +306,7 @@ func TestGreylist(t *testing.T) {
 		{"proven", 0, func(m *spam.Message) { m.DMARC = "pass" }, "accept"},
 		{"only without SPF", 0, func(m *spam.Message) { m.ReverseResult = "pass" }, "accept"},
 		{"without SPF, and forged", 0, func(m *spam.Message) { m.ReverseResult, m.DMARC = "pass", "fail" }, "defer"},
+		{"without SPF, and DNS fails", 0, func(m *spam.Message) { m.ReverseResult = "temperror" }, "defer"},
 		{"first", 0, nil, "defer"}, {"too early", delay - time.Second, nil, "defer"}, {"in time", delay, nil, "accept"}, {"after that", delay + time.Second, nil, "accept"},
 		{"another sender", delay, func(m *spam.Message) { m.MailFrom = "b@example.net" }, "defer"},
 		{"another recipient", delay, func(m *spam.Message) { m.Recipients[0].Address = "bob@test.example" }, "defer"},

@@ -12,18 +12,18 @@ import (
 func TestContactWritesThroughAService(t *testing.T) {
 	const nora = "nora@field.test"
 	for _, test := range []struct {
-		from, replyTo  string
-		proven, warned bool
-		want           spam.Action
+		from, replyTo string
+		proven        bool
+		want          spam.Action
 	}{
-		{"post@invoices.test", nora, true, false, spam.Accept},
-		{"notifications@forge.test", "", true, true, spam.Accept},
-		{"post@invoices.test", nora + ", eve@evil.test", true, true, spam.Accept},
-		{"post@invoices.test", "eve@yahoo.com", true, true, spam.Junk},
-		{"post@invoices.test", nora, false, true, spam.Junk},
-		{"eve@gmail.com", "", true, true, spam.Junk},
-		{"eve@gmail.com", nora, true, true, spam.Junk},
-		{"eve@gmail.com", "eve@yahoo.com", true, true, spam.Junk},
+		{"post@invoices.test", nora, true, spam.Accept},
+		{"notifications@forge.test", "", true, spam.Accept},
+		{"post@invoices.test", nora + ", eve@evil.test", true, spam.Accept},
+		{"post@invoices.test", "eve@yahoo.com", true, spam.Junk},
+		{"post@invoices.test", nora, false, spam.Junk},
+		{"eve@gmail.com", "", true, spam.Junk},
+		{"eve@gmail.com", nora, true, spam.Junk},
+		{"eve@gmail.com", "eve@yahoo.com", true, spam.Junk},
 	} {
 		m := mailFrom(t, "Nora Field <"+test.from+">", "Reply-To: "+test.replyTo+"\r\n", "Here is number 42.")
 		m.Domain = textutil.DomainOf(test.from)
@@ -34,8 +34,22 @@ func TestContactWritesThroughAService(t *testing.T) {
 		store := &fake{contacts: []storage.KnownSender{{Address: nora, Name: threat.PlainName("Nora Field")}}}
 		f := untrained()
 		f.Personal = []spam.Personal{&Acquaintance{Host: host(DefaultSettings()), Store: store}}
-		if v := f.Judge(t.Context(), m)[0]; v.Action != test.want || hasReason(v, "phishing.known-name") != test.warned {
+		if v := f.Judge(t.Context(), m)[0]; v.Action != test.want || !hasReason(v, reasonKnownName) {
 			t.Errorf("%+v: got %v for %v", test, v.Action, v.Reasons)
+		}
+	}
+}
+
+func TestSenderUnderAContactsNameStaysUnknown(t *testing.T) {
+	for reason, want := range map[string]int{"dmarc.pass": 1, reasonKnownName: 0} {
+		m := mailFrom(t, "Nora Field <post@invoices.test>", "", "")
+		accepted := spam.Verdict{Recipient: m.Recipients[0], Action: spam.Accept,
+			Reasons: []spam.Reason{{Name: "sender.first"}, {Name: reason}}}
+
+		a := &Acquaintance{Ledger: &Ledger{}}
+		err := a.Review(t.Context(), m, []spam.Verdict{accepted})
+		if got := len(a.Ledger.senders); err != nil || got != want {
+			t.Errorf("%s: %d senders are remembered (%v), want %d", reason, got, err, want)
 		}
 	}
 }

@@ -119,12 +119,17 @@ func (r *TrailRow) storedOutcomes(c *engine.Conn) ([]mailtrace.Outcome, error) {
 	return outcomes, err
 }
 
-// readReasons adds three reasons: why allowing the sender did not apply, and the strongest signs of spam.
+// readReasons adds the three strongest signs of spam, and then why allowing the sender did not apply.
 // They are deleted with the message.
 func (s *storedCopy) readReasons(c *engine.Conn) error {
-	return c.Rows(`SELECT name, text FROM spam_reason WHERE message_id = ? AND account_id = ?
-		AND (points > 0 OR name = ?3) ORDER BY name <> ?3, n LIMIT 3`, func(st *sqlite.Stmt) bool {
+	const reasons = "SELECT name, text FROM spam_reason WHERE message_id = ? AND account_id = ? AND "
+	add := func(st *sqlite.Stmt) bool {
 		s.Reasons = append(s.Reasons, mailtrace.Reason{Name: st.ColumnText(0), Text: st.ColumnText(1)})
 		return true
-	}, s.message, s.account, mailtrace.ReasonUnconfirmed)
+	}
+
+	if err := c.Rows(reasons+"points > 0 ORDER BY n LIMIT 3", add, s.message, s.account); err != nil {
+		return err
+	}
+	return c.Rows(reasons+"name = ?", add, s.message, s.account, mailtrace.ReasonUnconfirmed)
 }

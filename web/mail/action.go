@@ -168,9 +168,7 @@ func (a *action) answerScript(w http.ResponseWriter) error {
 	if err != nil {
 		return err
 	}
-	if err := a.nameBlocked(a.request.Context(), a.visit, &a.result, folders); err != nil {
-		return err
-	}
+	a.nameBlocked(a.request.Context(), a.visit, &a.result, folders)
 	w.Header().Set("Content-Type", "application/json")
 	return json.NewEncoder(w).Encode(map[string]any{
 		"text": a.result.text(a.visit, folders), "undo": a.result.Undo,

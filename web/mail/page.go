@@ -66,7 +66,9 @@ func (m *backend) newPage(r *http.Request, v *web.Visit) (*pageData, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p, m.nameBlocked(r.Context(), v, p.Result, p.Folders)
+
+	m.nameBlocked(r.Context(), v, p.Result, p.Folders)
+	return p, nil
 }
 
 func (m *backend) render(

@@ -44,8 +44,8 @@ func (s Service) unconfirmed(ctx context.Context, m *spam.Message, address strin
 		return nil, err
 	}
 
-	text := reasonsOf(rule)[0].Text + ", but neither SPF nor DKIM confirms that sender: " +
-		"ask the sender to correct those records, or move the message out of Junk"
+	text := reasonsOf(rule)[0].Text + ", but neither SPF nor DKIM confirms that sender, so this may be forged; " +
+		"if it is genuine, ask the sender to correct those records, or mark it as not spam"
 	return []spam.Reason{{Name: mailtrace.ReasonUnconfirmed, Text: text}}, nil
 }
 
