@@ -51,7 +51,7 @@ type Admin struct {
 	actions  map[string]action
 	sure     *template.Template // confirmation page for irreversible actions
 
-	checkedDomains concurrent.Map // its keys are the domains whose DNS records the overview has found right
+	checkedDomains concurrent.Map // by domain, whether the overview last found its DNS records right
 }
 
 // New mounts the administration on a shell.

@@ -70,25 +70,24 @@ func (c *call) certificateStep(wizard wizardChecks) (step setupStep, open bool) 
 }
 
 // recordsStep is open while a DNS record of the visitor's domain fails. If the DNS gives no answer,
-// it is open unless it is the last step. Once the records were right, the node stops asking, so that
-// the overview of a finished server does not wait for the network.
+// it is open beside other steps, or if a record has failed before. Once the records were right, the
+// node stops asking, so that the overview of a finished server does not wait for the network.
 func (c *call) recordsStep(wizard wizardChecks, last bool) (step setupStep, open bool) {
 	domain := textutil.DomainOf(c.Account.Address)
-	if _, closed := c.checkedDomains.Load(domain); closed {
+	right, checked := c.checkedDomains.Load(domain)
+	if checked && right.(bool) {
 		return step, false
 	}
 
 	failing, answered := failingRecords(c.req.Context(), wizard, domain)
-	switch {
-	case len(failing) > 0:
-		hint := c.T("admin.step-records-failing", strings.Join(failing, ", "))
-		return setupStep{c.T("admin.step-records", domain), hint, "/setup"}, true
-	case !answered && !last:
-		return setupStep{c.T("admin.step-records-check", domain), c.T("admin.step-records-unknown"), "/setup"}, true
-	case answered:
-		c.checkedDomains.Store(domain, true)
+	if len(failing) == 0 && !answered {
+		step = setupStep{c.T("admin.step-records-check", domain), c.T("admin.step-records-unknown"), "/setup"}
+		return step, checked || !last
 	}
-	return step, false
+
+	c.checkedDomains.Store(domain, len(failing) == 0)
+	hint := c.T("admin.step-records-failing", strings.Join(failing, ", "))
+	return setupStep{c.T("admin.step-records", domain), hint, "/setup"}, len(failing) > 0
 }
 
 // failingRecords names the kinds of record for which 'domain check' fails, such as MX and SPF. A
@@ -102,12 +101,15 @@ func failingRecords(ctx context.Context, wizard wizardChecks, domain string) (ki
 		return nil, false
 	}
 
-	answered = len(records) == 0 // a demo has none
+	answered = true
 	for _, r := range records {
+		if r.Purpose != "" && r.Found.Key == "finding.dns-silent" {
+			answered = false
+		}
+
 		kind := r.Type
 		if dnspurpose.IsMail(r.Purpose) {
 			kind = strings.ToUpper(r.Purpose)
-			answered = answered || r.Status != "warn" // a failed lookup is a warning
 		}
 		if r.Status == "fail" && !slices.Contains(kinds, kind) {
 			kinds = append(kinds, kind)

@@ -35,11 +35,12 @@ func findingsJSON(list string) string {
 
 const newServer = "warn backup-none, warn self-signed, warn self-signed, warn dav-untrusted"
 
-// newServerBench logs an administrator in, which visits the overview, before any record is published.
+// newServerBench logs an administrator in, which visits the overview, while the DNS gives no answer.
 func newServerBench(t *testing.T) *bench {
 	b := newBench(t)
-	b.answers["wizard.records"] = `[{"Purpose":"mx","Status":"fail"}]`
+	b.fail["wizard.records"] = errors.New("no answer")
 	b = b.as("root@example.org")
+	clear(b.fail)
 	*b.asked = nil
 	return b
 }
@@ -60,8 +61,9 @@ func TestOverviewListsTheRemainingSteps(t *testing.T) {
 			want: "Get a certificate, It is issued once, Set up backups"},
 		"silent DNS": {found: "warn backup-none", fails: "wizard.records",
 			want: "Check the DNS, could not be checked, Set up backups"},
-		"failing DNS": {found: "warn backup-none", records: `[{"Purpose":"mx","Status":"warn"}]`,
-			want: "Check the DNS, could not be checked, Set up backups"},
+		"failing DNS": {found: "warn backup-none",
+			records: `[{"Purpose":"mx","Status":"warn","Found":{"key":"finding.dns-silent"}},{"Purpose":"spf","Status":"ok"}]`,
+			want:    "Check the DNS, could not be checked, Set up backups"},
 		"a backup MX": {found: "warn backup-none",
 			records: `[{"Purpose":"mx","Status":"warn"},{"Purpose":"spf","Status":"ok"}]`,
 			want:    "Set up backups"},
@@ -104,9 +106,17 @@ func TestOverviewListsTheRemainingSteps(t *testing.T) {
 
 func TestOverviewAsksTheDNSUntilItIsRight(t *testing.T) {
 	b := newServerBench(t)
-	for _, status := range []string{"fail", "warn", "ok", "ok"} {
-		b.answers["wizard.records"] = `[{"Purpose":"mx","Status":"` + status + `"}]`
-		b.get("/admin")
+	for _, visit := range []struct{ mx, want string }{
+		{`"Status":"fail"`, "Publish the DNS"},
+		{`"Status":"warn","Found":{"key":"finding.dns-silent"}`, "Check the DNS"},
+		{`"Status":"ok"`, "All is well"},
+		{`"Status":"ok"`, "All is well"},
+	} {
+		b.answers["doctor.quick"] = findingsJSON("ok certificate-by")
+		b.answers["wizard.records"] = `[{"Purpose":"mx",` + visit.mx + `}]`
+		if _, page := b.get("/admin"); !strings.Contains(page, visit.want) {
+			t.Errorf("with %s, got\n%s\nwant %q", visit.mx, page, visit.want)
+		}
 	}
 
 	if got := strings.Count(strings.Join(*b.asked, "\n"), "wizard.records"); got != 3 {
