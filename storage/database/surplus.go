@@ -13,9 +13,9 @@ import (
 // transaction may be as large as those of a query on its own node.
 type surplus struct {
 	file     *spill.File
-	maxBytes int64 // bytes
-	count    int   // of the rows that have not been sent
-	in       *cbor.Decoder
+	maxBytes int64               // bytes
+	count    int                 // of the rows that have not been sent
+	decode   func(row any) error // reads the next row; nil before the first
 }
 
 // surplusDecoding preserves the types of values, and text that is not UTF-8. Its options are valid.
@@ -52,12 +52,12 @@ func (s *surplus) add(row []Value) error {
 // send sends the next rows to sink, until they exceed some bytes. s may be nil.
 func (s *surplus) send(sink Sink, bytes int64) error {
 	for ; s.hasRows() && bytes > 0; s.count-- {
-		if s.in == nil {
-			s.in = surplusDecoding.NewDecoder(bufio.NewReader(io.NewSectionReader(s.file, 0, s.file.Size())))
+		if s.decode == nil {
+			s.decode = surplusDecoding.NewDecoder(bufio.NewReader(io.NewSectionReader(s.file, 0, s.file.Size()))).Decode
 		}
 
 		var row []Value
-		if err := s.in.Decode(&row); err != nil {
+		if err := s.decode(&row); err != nil {
 			return err
 		}
 		if err := sink.Row(row); err != nil {

@@ -15,8 +15,9 @@ type Command struct {
 	frees uint8
 	after func(m *Machine, index uint64) // runs on the state right after this command
 
-	body  reflect.Type
-	apply func(t *Tx, encoded []byte) (answer any, err error)
+	name    string
+	newBody func() any // returns a pointer
+	apply   func(t *Tx, encoded []byte) (answer any, err error)
 }
 
 // Commands lists the kinds of command of one [Part].
@@ -26,7 +27,8 @@ type Commands []*Command
 // be reused. apply returns the answer, or an [Error] that refuses the command. Any other error is a
 // fault that stops the machine.
 func Declare[B any](list *Commands, kind uint16, apply func(*Tx, B) (any, error)) *Command {
-	c := &Command{kind: kind, body: reflect.TypeFor[B]()}
+	of := reflect.TypeFor[B]()
+	c := &Command{kind: kind, name: cmp.Or(of.Name(), of.String()), newBody: func() any { return new(B) }}
 	c.apply = func(t *Tx, encoded []byte) (any, error) {
 		var body B
 		if commandDecoding.Unmarshal(encoded, &body) != nil {
@@ -69,7 +71,7 @@ func (c *Command) followedBy(f func(*Machine, uint64)) *Command {
 }
 
 // String returns the name of the command's body type.
-func (c *Command) String() string { return cmp.Or(c.body.Name(), c.body.String()) }
+func (c *Command) String() string { return c.name }
 
 // level returns the feature level that a layout requires.
 func (c *Command) level(layout uint8) int {

@@ -53,7 +53,7 @@ var (
 func (e *Engine) Commands() map[uint16]*Command  { return e.machine.kinds }
 func (e *Engine) Steps() []Step                  { return e.machine.steps }
 func (c *Command) Levels() []int                 { return c.levels }
-func (c *Command) Body() reflect.Type            { return c.body }
+func (c *Command) Body() reflect.Type            { return reflect.TypeOf(c.newBody()).Elem() }
 func (c *Conn) Close() error                     { return c.close() }
 func (m *Machine) AwaitAudits()                  { m.audits.running.Wait() }
 func (m *Machine) CopyWAL() error                { return m.copyWAL() }

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"reflect"
 	"slices"
 
 	"zombiezen.com/go/sqlite"
@@ -53,7 +52,7 @@ func (b *batch) replay(e Entry) error {
 		return nil // the command was refused when first applied, too
 	}
 
-	body := reflect.New(c.body).Interface()
+	body := c.newBody()
 	if commandDecoding.Unmarshal(h.body, body) != nil {
 		return nil
 	}

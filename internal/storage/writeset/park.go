@@ -28,7 +28,7 @@ func (s *Set) Park(c *Conn) error {
 	out := bufio.NewWriter(s.saved)
 	for i, g := range slices.Backward(s.segments) {
 		from := s.saved.Size()
-		if err := errors.Join(g.save(c, cbor.NewEncoder(out)), out.Flush(), undo(c, i)); err != nil {
+		if err := errors.Join(g.save(c, cbor.NewEncoder(out).Encode), out.Flush(), undo(c, i)); err != nil {
 			return err
 		}
 		g.saved = io.NewSectionReader(s.saved, from, s.saved.Size()-from)
@@ -45,11 +45,11 @@ func (s *Set) dropSaved() {
 
 // save writes the segment's rows that still exist. New ones come last, so that they cannot take the
 // rowid of another when they are restored.
-func (g *segment) save(c *Conn, out *cbor.Encoder) error {
+func (g *segment) save(c *Conn, encode func(any) error) error {
 	g.violations = c.db.Violations()
 	save := func(t *table, s span) error {
 		return c.scan(t.selectRows, s, func(id int64, values []any) error {
-			return out.Encode(savedRow{Table: t.name, ID: id, Values: values})
+			return encode(savedRow{Table: t.name, ID: id, Values: values})
 		})
 	}
 	return errors.Join(c.each(g.rows, block.existing, save), c.each(g.rows, block.added, save))
