@@ -1,6 +1,7 @@
 package sender
 
 import (
+	"slices"
 	"testing"
 
 	"trivet/internal/base/textutil"
@@ -15,15 +16,16 @@ func TestContactWritesThroughAService(t *testing.T) {
 		from, replyTo string
 		proven        bool
 		want          spam.Action
+		points        float64 // for the name
 	}{
-		{"post@invoices.test", nora, true, spam.Accept},
-		{"notifications@forge.test", "", true, spam.Accept},
-		{"post@invoices.test", nora + ", eve@evil.test", true, spam.Accept},
-		{"post@invoices.test", "eve@yahoo.com", true, spam.Junk},
-		{"post@invoices.test", nora, false, spam.Junk},
-		{"eve@gmail.com", "", true, spam.Junk},
-		{"eve@gmail.com", nora, true, spam.Junk},
-		{"eve@gmail.com", "eve@yahoo.com", true, spam.Junk},
+		{"post@invoices.test", nora, true, spam.Accept, 0.5},
+		{"notifications@forge.test", "", true, spam.Accept, 1.5},
+		{"post@invoices.test", nora + ", eve@evil.test", true, spam.Accept, 1.5},
+		{"post@invoices.test", "eve@yahoo.com", true, spam.Junk, 1.5},
+		{"post@invoices.test", nora, false, spam.Junk, 2.5},
+		{"eve@gmail.com", "", true, spam.Junk, 2.5},
+		{"eve@gmail.com", nora, true, spam.Junk, 2.5},
+		{"eve@gmail.com", "eve@yahoo.com", true, spam.Junk, 2.5},
 	} {
 		m := mailFrom(t, "Nora Field <"+test.from+">", "Reply-To: "+test.replyTo+"\r\n", "Here is number 42.")
 		m.Domain = textutil.DomainOf(test.from)
@@ -34,7 +36,10 @@ func TestContactWritesThroughAService(t *testing.T) {
 		store := &fake{contacts: []storage.KnownSender{{Address: nora, Name: threat.PlainName("Nora Field")}}}
 		f := untrained()
 		f.Personal = []spam.Personal{&Acquaintance{Host: host(DefaultSettings()), Store: store}}
-		if v := f.Judge(t.Context(), m)[0]; v.Action != test.want || !hasReason(v, reasonKnownName) {
+
+		v := f.Judge(t.Context(), m)[0]
+		named := func(r spam.Reason) bool { return r.Name == reasonKnownName && r.Points == test.points }
+		if v.Action != test.want || !slices.ContainsFunc(v.Reasons, named) {
 			t.Errorf("%+v: got %v for %v", test, v.Action, v.Reasons)
 		}
 	}
