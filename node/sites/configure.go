@@ -30,7 +30,7 @@ func (s *Service) configure(ctx context.Context, in Setup) (*description, error)
 	warnings, err := s.storeChange(ctx, site, storage.SiteChange{Site: site.ID,
 		Rules: in.Rules, Environment: in.Environment, Hosts: in.Hosts, Public: in.Public})
 	if err == nil && in.Environment == storage.Production && len(in.Hosts) > 0 {
-		warnings = append(warnings, s.moveDerivedHosts(ctx, site, in.Hosts[0])...)
+		warnings = append(warnings, outdatedHosts(site, in.Hosts[0])...)
 	}
 
 	site, err = s.changed(ctx, in.Name, err)
@@ -68,36 +68,16 @@ func (s *Service) logWarnings(site *storage.Site, environment string, warnings [
 	}
 }
 
-// moveDerivedHosts lets the environments that have only their default name follow production's new
-// name, main. A failure is a warning, because production has moved already.
-func (s *Service) moveDerivedHosts(ctx context.Context, old *storage.Site, main string) (warnings []string) {
+// outdatedHosts warns of the environments whose name was derived from production's, which changes to
+// main. They keep their names, because links, scripts and DNS records use those.
+func outdatedHosts(old *storage.Site, main string) (warnings []string) {
 	for _, e := range old.Environments[1:] {
 		from := derivedHost(old.Environments[0].Hosts[0], e.Name)
 		to := derivedHost(main, e.Name)
-		if from == to || !slices.Equal(e.Hosts, []string{from}) {
-			continue
+		if from != to && slices.Equal(e.Hosts, []string{from}) {
+			warnings = append(warnings, fmt.Sprintf("%s stays at %s; to move it, run "+
+				"'trivet site set %s --on %[1]s --host %[4]s'", e.Name, from, old.Name, to))
 		}
-
-		wider, err := s.setHost(ctx, old, e.Name, to)
-		if err != nil {
-			warnings = append(warnings, fmt.Sprintf("%s could not move to %s: %v; choose its name with "+
-				"'trivet site set %s --on %[1]s --host NAME'", e.Name, to, err, old.Name))
-			continue
-		}
-
-		warnings = append(warnings, fmt.Sprintf("%s has moved to %s; point that name at this server in the DNS", e.Name, to))
-		warnings = append(warnings, wider...)
 	}
 	return warnings
-}
-
-// setHost gives an environment a single host name, and creates the environment if necessary.
-func (s *Service) setHost(
-	ctx context.Context, site *storage.Site, environment, host string,
-) (warnings []string, _ error) {
-	hosts := []string{host}
-	if err := s.checkHosts(ctx, hosts); err != nil {
-		return nil, err
-	}
-	return s.storeChange(ctx, site, storage.SiteChange{Site: site.ID, Environment: environment, Hosts: hosts})
 }

@@ -164,7 +164,11 @@ func (s *Service) WithEnvironment(
 	ctx context.Context, site *storage.Site, name string,
 ) (_ *storage.Site, err error) {
 	if site.Environment(name) == nil {
-		_, err = s.setHost(ctx, site, name, derivedHost(site.Environments[0].Hosts[0], name))
+		hosts := []string{derivedHost(site.Environments[0].Hosts[0], name)}
+		if err = s.checkHosts(ctx, hosts); err == nil {
+			err = s.Store.Sites.Configure(ctx,
+				storage.SiteChange{Site: site.ID, Environment: name, Hosts: hosts})
+		}
 	}
 	if err != nil {
 		return nil, err
