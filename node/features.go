@@ -18,6 +18,7 @@ import (
 	gatepart "trivet/internal/feature/gate/part"
 	heldpart "trivet/internal/feature/heldmail/part"
 	levelpart "trivet/internal/feature/level/part"
+	reachpart "trivet/internal/feature/reach/part"
 	mailpart "trivet/internal/mail/part"
 	sievepart "trivet/internal/mail/sieve/part"
 	"trivet/node/control"
@@ -46,10 +47,11 @@ func (n *Node) declareFeatures() []feature.Part {
 		assistantpart.Feature(n.Replica, n.sso, n.mail, n.connections),
 		n.directory.Feature().WithPages(n.mountSetup),
 		n.accountsFeature(),
+		n.reach().Feature(),
 		n.notifier.Feature(),
 		n.spam.Feature().WithPages(n.mountLinks),
 		correctionpart.Feature(correction.Service{Store: n.Store, Now: n.Now, Log: n.Log}),
-		heldpart.Feature(n.Store, n.spam.Senders.Settings),
+		heldpart.Feature(n.Store, n.spam.Senders.Settings, n.outbound),
 		n.outbound.Feature(n.smtpConfig),
 		n.davFeature(),
 		n.jmapFeature(),
@@ -72,9 +74,14 @@ func (n *Node) declareFeatures() []feature.Part {
 	}
 }
 
+func (n *Node) reach() reachpart.Reach {
+	return reachpart.Reach{Store: n.Store, Log: n.Log, Submitter: n.submitter}
+}
+
 // addFeatures collects the declarations, and passes them to the parts that loop over them.
 func (n *Node) addFeatures() {
 	n.features = n.declareFeatures()
+	n.reach().ReportChanges(n.features)
 	n.journal.Reads = nil
 	n.Gate.Declared = nil
 	n.cluster.Features = n.features

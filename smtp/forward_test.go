@@ -33,7 +33,7 @@ func TestForwarding(t *testing.T) {
 	f := newFixture(t, nil)
 	f.must(f.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org", Targets: []string{"me@far.example"}}))
 
-	text := "Subject: hello\r\n\r\nx"
+	text := "Subject: hello\r\nDate: 1 Nov 2026 12:00 +0000\r\nMessage-ID: <1@x>\r\n\r\nx"
 	if got := f.fromOutside(t, send("ann@elsewhere.example", "bob@example.org alice@example.org", text)); got != "250 250 250 354 250" {
 		t.Fatalf("got %v, want 250 250 250 354 250", got)
 	}
@@ -49,7 +49,7 @@ func TestForwarding(t *testing.T) {
 	}
 
 	body := f.body(t, queue[0])
-	if !strings.HasPrefix(body, "Received: ") || !strings.Contains(body, "\r\nDelivered-To: bob@example.org\r\nSubject: hello\r\n\r\nx\r\n") {
+	if !strings.HasPrefix(body, "Received: ") || !strings.Contains(body, "\r\nDelivered-To: bob@example.org\r\n"+text+"\r\n") {
 		t.Errorf("body %q, want Received and Delivered-To before the message", body)
 	}
 

@@ -54,7 +54,7 @@ func (f *fixture) sent(t *testing.T) map[string]string {
 
 // A group rewrites From only for external members, and only if DMARC would refuse the author.
 func TestListsKeepTheirMembers(t *testing.T) {
-	const rest = "Message-ID: <1@x>\r\nSubject: Hello\r\n\r\nHello, all.\r\n"
+	const rest = "Date: 1 Nov 2026 12:00 +0000\r\nMessage-ID: <1@x>\r\nSubject: Hello\r\n\r\nHello, all.\r\n"
 	const here = "a@here.example" // whose domain has p=reject, and is proven by SPF
 	for name, test := range map[string]struct {
 		from, header string

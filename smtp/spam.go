@@ -123,6 +123,15 @@ func KeptVerdicts(judged []spam.Verdict) []storage.SpamVerdict { return submit.S
 
 // summarizeVerdicts returns the spam result for `trivet trace`.
 func summarizeVerdicts(verdicts []spam.Verdict) string {
+	// An account's forward only repeats the account's verdict.
+	accounts := map[string]bool{}
+	for _, v := range verdicts {
+		accounts[v.Recipient.Address] = accounts[v.Recipient.Address] || v.Recipient.Account != 0
+	}
+	verdicts = slices.DeleteFunc(slices.Clone(verdicts), func(v spam.Verdict) bool {
+		return v.Recipient.Account == 0 && accounts[v.Recipient.Address]
+	})
+
 	if len(verdicts) > 1 {
 		junk := 0
 		for _, v := range verdicts {

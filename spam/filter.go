@@ -126,7 +126,7 @@ func (f *Filter) review(ctx context.Context, m *Message, verdicts []Verdict) {
 	}
 }
 
-// followAccounts gives an account's forward the action of the copy that the account keeps.
+// followAccounts gives an account's forward the action for the account.
 func followAccounts(verdicts []Verdict) {
 	for i, forward := range verdicts {
 		if forward.Recipient.Account != 0 || forward.Recipient.Address == "" {

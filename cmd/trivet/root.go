@@ -28,6 +28,7 @@ import (
 	encryptioncmd "trivet/internal/feature/encryption/cmd"
 	gatecmd "trivet/internal/feature/gate/cmd"
 	levelcmd "trivet/internal/feature/level/cmd"
+	reachcmd "trivet/internal/feature/reach/cmd"
 	"trivet/node/datadir"
 )
 
@@ -55,7 +56,8 @@ func run(ctx context.Context, release func(), args []string, s cli.Streams) int 
 	root.SetOut(s.Out)
 	root.SetErr(s.Err)
 
-	cmd, err := root.ExecuteContextC(ctx)
+	cmd, err := root.ExecuteContextC(c.CollectReach(ctx))
+	c.PrintReach()
 	if err != nil {
 		fmt.Fprintf(s.Err, "trivet: %v\n", err)
 		explainArguments(s.Err, cmd)
@@ -125,7 +127,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 				mailboxCommands{c}.exportCommand(),
 			},
 		)},
-		{"Mail flow", slices.Concat(flowcmd.Commands(c), spamcmd.Commands(c))},
+		{"Mail flow", slices.Concat(flowcmd.Commands(c), spamcmd.Commands(c), []*cobra.Command{reachcmd.Command(c)})},
 		{"Databases", []*cobra.Command{
 			databaseCommands{c}.sqlCommand(),
 			databaseCommands{c}.databaseCommand(),

@@ -43,6 +43,7 @@ type Action func(context.Context, *storage.Store, storage.Account, Item) error
 type Departure struct {
 	Store              *storage.Store
 	Account, Successor storage.Account
+	NoAccess           bool // the successor is to read no stored mail
 }
 
 // AtDeparture is a [View.Leave] that calls the action.

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"strings"
 
+	"trivet/internal/mail/route"
 	"trivet/node/datadir"
 	"trivet/paging"
 )
@@ -62,6 +63,11 @@ func ReadResult(response *http.Response, out any) error {
 		&answer); err != nil {
 		return fmt.Errorf(
 			"the node stopped during the request, so its outcome is unknown: %w", err)
+	}
+	if len(answer.Reach) > 0 && response.Request != nil {
+		if into := route.Collected(response.Request.Context()); into != nil {
+			*into = append(*into, answer.Reach...)
+		}
 	}
 	if answer.Error != nil {
 		return answer.Error.error()

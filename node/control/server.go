@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/mail/route"
 	"trivet/node/datadir"
 	"trivet/paging"
 	"trivet/storage"
@@ -38,6 +39,7 @@ const MediaFile = "application/octet-stream"
 type envelope struct {
 	Result json.RawMessage `json:"result,omitempty"`
 	Error  *wireError      `json:"error,omitempty"`
+	Reach  []route.Change  `json:"reach,omitempty"`
 }
 
 // wireError carries a [storage.Error] over the socket.
@@ -87,18 +89,20 @@ func Handler(
 		}
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxRequest))
 		var result any
+		var answer envelope
 		if err == nil {
 			ctx := paging.With(r.Context(), paging.Parse(r.URL.Query(), ""))
-			result, err = do(ctx, body) // ctx ends when the client disconnects
+			result, err = do(route.Collect(ctx, &answer.Reach), body) // ctx ends when the client disconnects
 			done(name, SubjectOf(body), err)
 		}
-		Respond(w, result, err)
+		answer.write(w, result, err)
 	})
 }
 
 // Respond writes the result of an operation, or its error.
-func Respond(w http.ResponseWriter, result any, err error) {
-	var answer envelope
+func Respond(w http.ResponseWriter, result any, err error) { envelope{}.write(w, result, err) }
+
+func (answer envelope) write(w http.ResponseWriter, result any, err error) {
 	if err == nil {
 		answer.Result, err = json.Marshal(result)
 	}

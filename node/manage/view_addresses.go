@@ -3,15 +3,13 @@ package manage
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
-
-	"zombiezen.com/go/sqlite"
+	"strings"
 
 	"trivet/internal/feature"
-	"trivet/internal/mail/sendas"
+	"trivet/internal/feature/reach"
+	"trivet/internal/mail/route"
 	"trivet/storage"
-	"trivet/storage/engine"
 )
 
 var addressViews = []feature.View{
@@ -19,61 +17,72 @@ var addressViews = []feature.View{
 	{Section: feature.Addresses, Kind: "group", List: groupList.direct, Remove: groupList.remove, Leave: groupList.leave},
 	{Section: feature.Addresses, Kind: "forward-from", List: forwardList.direct, Remove: forwardList.remove, Leave: leaveForward},
 	{Section: feature.Addresses, Kind: "catch-all", List: catchAllList.direct, Remove: catchAllList.remove},
+	{Section: feature.Addresses, Kind: "redirect-from", List: listRedirects},
 	{Section: feature.Addresses, Kind: "indirect", List: listIndirect},
 }
 
 // addressList is a kind of thing that passes mail to a list of targets.
 type addressList struct {
-	// rows selects the columns name and target.
-	rows string
+	kind route.Kind
 	// store replaces the targets. There may be none.
 	store func(ctx context.Context, s *storage.Store, name string, targets []string) error
 }
 
 var (
-	aliasList = addressList{"SELECT address AS name, target FROM alias JOIN alias_target ON alias_id = id", storeAlias}
-	groupList = addressList{`SELECT g.address AS name, m.address AS target
-		FROM mail_group g JOIN mail_group_member m ON m.group_id = g.id`, storeGroup}
-	forwardList = addressList{`SELECT a.address AS name, t.value AS target FROM forward f JOIN account a ON a.id = f.account_id,
-		json_each('[' || replace(json_quote(f.targets), ' ', '","') || ']') t`, storeForward}
-	catchAllList = addressList{"SELECT name, catch_all AS target FROM domain JOIN domain_policy ON domain_id = id", storeCatchAll}
+	aliasList    = addressList{route.Alias, storeAlias}
+	groupList    = addressList{route.Group, storeGroup}
+	forwardList  = addressList{route.Account, storeForward}
+	catchAllList = addressList{route.CatchAll, storeCatchAll}
 )
 
-// ownAddresses returns the addresses that stand for an account alone, such as a former one.
-func ownAddresses(ctx context.Context, s *storage.Store, a storage.Account) ([]string, error) {
-	candidates, err := s.People.AddressesTo(ctx, a.Address)
+// nameOf returns the name of a link's item. That of a catch-all is its domain.
+func nameOf(l reach.Link) string {
+	if l.Kind == route.CatchAll {
+		return strings.TrimPrefix(l.Name, "*@")
+	}
+	return l.Name
+}
 
-	own := []string{a.Address}
-	for _, address := range candidates {
-		to, err := s.Resolve(ctx, address)
-		if err != nil {
-			return nil, err
-		}
-		if sendas.IsPersonal(to, a.ID) && len(to.Groups) == 0 {
-			own = append(own, address)
+// linksTo returns the links whose target is a name of an account alone, and the others that may lead to it.
+func linksTo(ctx context.Context, s *storage.Store, a storage.Account) (direct, others []reach.Link, _ error) {
+	links, err := reach.LinksTo(ctx, s, a.Address)
+	for _, l := range links {
+		switch to, err := reach.Resolve(ctx, s, l.Target); {
+		case err != nil:
+			return nil, nil, err
+		case l.Target == a.Address || to.Route.Names(a.ID):
+			direct = append(direct, l)
+		default:
+			others = append(others, l)
 		}
 	}
-	return own, err
+	return direct, others, err
 }
 
 // direct lists where an account is a target. The detail is the target, unless that is the account's address.
-func (l addressList) direct(ctx context.Context, s *storage.Store, a storage.Account) ([]feature.Item, error) {
-	own, err := ownAddresses(ctx, s, a)
-	if err != nil {
-		return nil, err
+func (l addressList) direct(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	links, _, err := linksTo(ctx, s, a)
+	for _, link := range links {
+		item := feature.Item{Name: nameOf(link), Scope: nameOf(link)}
+		if link.Target != a.Address {
+			item.Detail = link.Target
+		}
+		if link.Kind == l.kind {
+			items = append(items, item)
+		}
 	}
-
-	encoded, _ := json.Marshal(own) // strings
-	query := "SELECT name, nullif(target, ?) FROM (" + l.rows + ") WHERE target IN (SELECT value FROM json_each(?)) ORDER BY 1, 2"
-	return feature.Query(ctx, s, query, func(st *sqlite.Stmt) feature.Item {
-		return feature.Item{Name: st.ColumnText(0), Detail: st.ColumnText(1), Scope: st.ColumnText(0)}
-	}, a.Address, string(encoded))
+	return items, err
 }
 
 // others returns the targets besides that of an item.
-func (l addressList) others(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) ([]string, error) {
-	return feature.Query(ctx, s, "SELECT target FROM ("+l.rows+") WHERE name = ? AND target <> ?",
-		engine.FirstText, item.Name, cmp.Or(item.Detail, a.Address))
+func (l addressList) others(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) (targets []string, _ error) {
+	links, err := reach.Links(ctx, s)
+	for _, link := range links {
+		if link.Kind == l.kind && nameOf(link) == item.Name && link.Target != cmp.Or(item.Detail, a.Address) {
+			targets = append(targets, link.Target)
+		}
+	}
+	return targets, err
 }
 
 func (l addressList) remove(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) error {
@@ -82,27 +91,6 @@ func (l addressList) remove(ctx context.Context, s *storage.Store, a storage.Acc
 		return err
 	}
 	return l.store(ctx, s, item.Name, others)
-}
-
-// leave keeps a team's mail from a leaver's successor. What reaches only the leaver stays, and is forwarded.
-func (l addressList) leave(ctx context.Context, d feature.Departure, item feature.Item) error {
-	others, err := l.others(ctx, d.Store, d.Account, item)
-	if err != nil || len(others) == 0 {
-		return err
-	}
-	return l.store(ctx, d.Store, item.Name, others)
-}
-
-// leaveForward also ends the copies that a colleague sends to the leaver alone.
-func leaveForward(ctx context.Context, d feature.Departure, item feature.Item) error {
-	f, err := forwardOf(ctx, d.Store, item.Name)
-	switch {
-	case err != nil:
-		return err
-	case f.Keep:
-		return forwardList.remove(ctx, d.Store, d.Account, item)
-	}
-	return forwardList.leave(ctx, d, item)
 }
 
 func storeAlias(ctx context.Context, s *storage.Store, address string, targets []string) error {
@@ -143,26 +131,43 @@ func storeCatchAll(ctx context.Context, s *storage.Store, name string, targets [
 	return err
 }
 
-// listIndirect lists the addresses that reach an account through an alias domain, a wildcard, or an
-// address that it shares.
+// listIndirect lists the addresses that reach an account through an alias domain, a wildcard, an address
+// that it shares, or somebody's forward.
 func listIndirect(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
-	aliases, aliasErr := aliasList.direct(ctx, s, a)
-	groups, groupErr := groupList.direct(ctx, s, a)
-	candidates, err := s.People.AddressesTo(ctx, a.Address)
+	direct, others, linksErr := linksTo(ctx, s, a)
+	spellings, err := s.People.AddressesTo(ctx, a.Address)
 
-	direct := slices.Concat(aliases, groups)
-	for _, address := range candidates {
-		if slices.ContainsFunc(direct, func(item feature.Item) bool { return item.Name == address }) {
-			continue
-		}
-
-		reached, err := s.People.Reached(ctx, address)
-		if err != nil && storage.KindOf(err) != storage.KindInvalid {
+	shown := reach.Names(direct, a.Address)
+	for _, address := range reach.Names(others, spellings...) {
+		to, err := reach.Resolve(ctx, s, address)
+		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(reached, a.Address) {
+		if to.Route.Find(a.Address).Account == a.ID && !slices.Contains(shown, address) {
 			items = append(items, feature.Item{Name: address, Scope: address})
 		}
 	}
-	return items, cmp.Or(aliasErr, groupErr, err)
+	return items, cmp.Or(linksErr, err)
+}
+
+// listRedirects lists the colleagues whose rules or scripts name an account as a recipient.
+func listRedirects(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	redirects, err := feature.Select(`SELECT a.address, target FROM (SELECT account_id, address AS target FROM sieve_recipient
+		WHERE account_id IN (SELECT account_id FROM sieve_script WHERE active)
+		UNION SELECT account_id, lower(trim(forward)) FROM mail_filter
+		UNION SELECT account_id, lower(trim(t.value ->> 'value')) FROM mail_rules, json_tree(iif(json_valid(rules), rules, '[]')) t
+		WHERE instr(rules, 'forward') AND iif(t.type = 'object', t.value ->> 'do', '') = 'forward')
+		JOIN account a ON a.id = account_id WHERE a.id <> ? AND target <> '' ORDER BY 1, 2`)(ctx, s, a)
+
+	for _, item := range redirects {
+		to, err := reach.Resolve(ctx, s, item.Detail)
+		if err != nil {
+			return nil, err
+		}
+		if to.Route.Find(a.Address).Account == a.ID {
+			item.Scope = item.Name
+			items = append(items, item)
+		}
+	}
+	return items, err
 }

@@ -87,11 +87,7 @@ func (s *Sender) QueueOwn(ctx context.Context, id [sha256.Size]byte, to, text st
 	if err != nil {
 		return err
 	}
-	accounts, elsewhere := resolved.Accounts, resolved.Remote
-	for _, g := range resolved.Groups {
-		accounts = slices.Concat(accounts, g.Accounts)
-		elsewhere = slices.Concat(elsewhere, g.Remote)
-	}
+	accounts, elsewhere := resolved.Destinations()
 	if !resolved.Local {
 		elsewhere = []string{to}
 	}

@@ -13,6 +13,7 @@ import (
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/internal/feature/gate"
+	"trivet/internal/mail/envelope"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -96,6 +97,8 @@ func (s *Sender) Run(ctx context.Context, receiving smtp.Config) {
 		LeaveFields:  s.leaveFields,
 		Dial:         s.Settings.Queue.Source.Dial,
 		Token:        s.routeToken,
+
+		KeeperAddress: envelope.SRS{Key: receiving.SRSKey, Now: s.Now}.KeeperAddress,
 	})
 	s.sending.Store(q)
 	watching, stop := context.WithCancel(ctx)

@@ -16,6 +16,7 @@ import (
 	"trivet/internal/feature/sqlmail"
 	"trivet/internal/mail/held"
 	"trivet/internal/mail/route"
+	"trivet/internal/mail/submit"
 	"trivet/node/control"
 	"trivet/node/outbound"
 	"trivet/smtp"
@@ -30,9 +31,10 @@ type formMail struct {
 	text     []byte
 	domain   string
 	route    route.Route
-	remote   []string
-	verdicts []spam.Verdict // the verdict that has no account applies to remote recipients
-	junk     bool           // junk for every recipient
+	accounts []storage.Account
+	remote   []storage.OutboundRecipient
+	verdicts []spam.Verdict
+	junk     bool // junk for every recipient
 	trail    storage.Trail
 }
 
@@ -51,14 +53,21 @@ func (s *forms) recipients(
 	if !to.Local || !to.Known() || strings.ContainsAny(f.Mail, " \r\n") {
 		return to, control.Invalid(op, "name an account, alias or group of this server")
 	}
+
+	var closed []string
 	for _, g := range to.Groups {
 		if !trusted && g.Senders != storage.SendersAnyone {
-			return to, control.Invalid(op, "the group does not accept mail from everyone")
+			if to.Route.Find(g.Address).Behind == "" { // a user's forward must not stop the form
+				return to, control.Invalid(op, "the group does not accept mail from everyone")
+			}
+			closed = append(closed, g.Address)
 		}
-		to.Accounts = slices.Concat(to.Accounts, g.Accounts)
-		to.Remote = slices.Concat(to.Remote, g.Remote)
 	}
-	return to, nil
+
+	if closed == nil {
+		return to, nil
+	}
+	return s.Store.ResolveAvoiding(ctx, to.Route[0].Address, closed)
 }
 
 // domainOf returns the domain that a form's mail is from.
@@ -74,14 +83,15 @@ func (s *forms) judge(
 	if err != nil {
 		return nil, err
 	}
+	accounts, remote := to.Destinations()
 	m := &formMail{text: text, domain: domainOf(f), route: to.Route,
-		remote: slices.Compact(slices.Sorted(slices.Values(to.Remote))),
+		accounts: accounts, remote: reportedToPostmaster(remote),
 		trail: storage.Trail{ID: trace, Node: s.ID(), Remote: f.Client,
 			Via: "form " + f.Host + f.Path}}
 	if text == nil {
 		return nil, fmt.Errorf("the form %s has the invalid mail address %q", f.Path, f.Mail)
 	}
-	if m.verdicts, err = s.verdicts(ctx, m, to.Accounts); err != nil {
+	if m.verdicts, err = s.verdicts(ctx, m); err != nil {
 		return nil, err
 	}
 	mildest := spam.Reject
@@ -101,27 +111,22 @@ func (s *forms) judge(
 // verdicts runs the spam filter on content alone: visitors' addresses are on dial-up block lists,
 // and a visitor cannot answer greylisting or a challenge. No author is given, so one spammer cannot
 // spoil a shared reputation.
-func (s *forms) verdicts(
-	ctx context.Context, m *formMail, accounts []storage.Account,
-) ([]spam.Verdict, error) {
+func (s *forms) verdicts(ctx context.Context, m *formMail) ([]spam.Verdict, error) {
 	structure, err := message.ScanParts(bytes.NewReader(m.text))
 	if err != nil {
 		return nil, err
 	}
 	header := m.text[:structure.HeaderSize]
 	asked := &spam.Message{Header: header, Structure: structure, Raw: bytes.NewReader(m.text),
-		ID: m.trail.ID, Received: s.Now(), Trial: true}
-	for _, a := range accounts {
+		ID: m.trail.ID, Received: s.Now(), Trial: true, Recipients: submit.Forwarders(m.route, m.remote)}
+	for _, a := range m.accounts {
 		to := spam.Recipient{Account: a.ID, Address: a.Address}
 		if !slices.Contains(asked.Recipients, to) {
 			asked.Recipients = append(asked.Recipients, to)
 		}
 	}
 
-	switch {
-	case len(m.remote) > 0:
-		asked.Recipients = append(asked.Recipients, spam.Recipient{Address: m.route[0].Address})
-	case len(accounts) == 0:
+	if len(asked.Recipients) == 0 {
 		asked.Recipients = append(asked.Recipients, spam.Recipient{})
 	}
 	return s.spam.Filter.Judge(ctx, asked), nil
@@ -142,17 +147,17 @@ func (s *forms) deliver(ctx context.Context, m *formMail, key string) error {
 func (s *forms) deliveries(ctx context.Context, m *formMail, key string) (_ []storage.Delivery, err error) {
 	d := storage.Delivery{Transaction: sha256.Sum256([]byte("form " + key)), Received: s.Now(), Route: m.route,
 		Trail: &m.trail, Verdicts: smtp.KeptVerdicts(m.verdicts), Overflow: &queue.Overflow{}}
+	for _, a := range m.accounts {
+		d.Recipients = append(d.Recipients, a.ID)
+	}
+
 	signature := ""
-	for _, v := range m.verdicts {
-		if v.Recipient.Account != 0 {
-			d.Recipients = append(d.Recipients, v.Recipient.Account)
-		} else if hold := m.hold(v); len(m.remote) > 0 && (hold.For == "" || s.Store.Level() >= held.Level) {
-			d.Outbound = reportedToPostmaster(m.remote, hold)
-			if hold.For != "" { // it stays out of inbox tables too
-				d.Verdicts = append(d.Verdicts, storage.SpamVerdict{Junk: true})
-			}
-			signature, err = s.outbound.Sign(ctx, m.domain, m.text)
+	if isHeld := m.hold(); len(m.remote) > 0 && (!isHeld || s.Store.Level() >= held.Level) {
+		d.Outbound = &storage.Outbound{Recipients: m.remote}
+		if isHeld { // it stays out of inbox tables too
+			d.Verdicts = append(d.Verdicts, storage.SpamVerdict{Junk: true})
 		}
+		signature, err = s.outbound.Sign(ctx, m.domain, m.text)
 	}
 	if err != nil || d.Recipients == nil && d.Outbound == nil {
 		return nil, err
@@ -164,22 +169,22 @@ func (s *forms) deliveries(ctx context.Context, m *formMail, key string) (_ []st
 	return []storage.Delivery{d}, nil
 }
 
-// hold returns why the verdict for the remote recipients keeps the mail from them, or the zero value.
-func (m *formMail) hold(v spam.Verdict) held.Hold {
-	if len(m.remote) == 0 || v.Action == spam.Accept && !v.Infected() {
-		return held.Hold{}
+// hold applies the verdicts to the remote recipients, and reports whether any is held. A form's junk is held
+// whatever the settings say.
+func (m *formMail) hold() bool {
+	for i := range m.verdicts {
+		m.verdicts[i].HoldJunk = true
 	}
-	return held.Hold{For: m.route[0].Address, Virus: v.Infected(), Spare: len(m.verdicts) > 1}
+
+	submit.Verdicts(m.verdicts).Hold(m.remote, m.route, len(m.accounts) > 0)
+	return slices.ContainsFunc(m.remote, func(r storage.OutboundRecipient) bool { return r.Hold.For != "" })
 }
 
 // reportedToPostmaster returns outbound recipients whose failures go to the postmaster, since the
 // mail has no sender to notify.
-func reportedToPostmaster(addresses []string, hold held.Hold) *storage.Outbound {
-	out := &storage.Outbound{}
+func reportedToPostmaster(addresses []string) (all []storage.OutboundRecipient) {
 	for _, address := range addresses {
-		out.Recipients = append(out.Recipients,
-			storage.OutboundRecipient{Address: address, Hold: hold,
-				Notify: storage.NotifyNever | queue.NotifyPostmaster})
+		all = append(all, storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever | queue.NotifyPostmaster})
 	}
-	return out
+	return all
 }

@@ -28,7 +28,7 @@ func (w *worker) transaction(m storage.QueueMessage, recipients []storage.QueueR
 		}
 	}
 
-	path, err := w.q.returnPath(context.WithoutCancel(w.ctx), m)
+	path, err := w.q.returnPath(context.WithoutCancel(w.ctx), m, recipients[0])
 	if err != nil {
 		return nil, err
 	}

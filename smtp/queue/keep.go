@@ -7,10 +7,10 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"slices"
+	"strings"
 
-	"trivet/internal/base/textutil"
 	"trivet/internal/mail/compose"
+	mailroute "trivet/internal/mail/route"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -42,20 +42,25 @@ func (rp *reporter) keepUnreturned(ctx context.Context, m storage.QueueMessage,
 		return false, err
 	}
 	bounces := mayBounce(m, recipients[0])
-	if bounces && (about.fitsBounce() || len(addressee.Groups) > 0) { // a group's bounces go to its owner
+	ofGroup := addressee.Route.Find(m.Custody.For).Kind == mailroute.Group // its bounces go to its owner
+	if bounces && (about.fitsBounce() || ofGroup) {
 		return false, nil
 	}
 
-	keepers, err := rp.keepers(ctx, m.Custody)
+	keepers, err := rp.queue.keepers(ctx, m.Custody, m.Size+noticeSize)
 	if err != nil || len(keepers) == 0 {
 		return false, err
 	}
 
-	// No filter runs, because one may have passed the message on. A sender who gets no bounce seems forged.
-	d := storage.Delivery{Recipients: keepers, Received: rp.cfg.Now(), Decisions: []scripts.Decision{},
-		Junk: m.Sender != "" && !bounces, Overflow: &storedqueue.Overflow{Always: true, Silent: true}}
-	kept, err := rp.keep(ctx, d, m, about)
+	text, err := about.kept(m.Custody)
 	if err != nil {
+		return false, err
+	}
+
+	// No filter runs, because one may have passed the message on.
+	d := storage.Delivery{Received: rp.cfg.Now(), Decisions: []scripts.Decision{}, Junk: recipients[0].Junk(),
+		Overflow: &storedqueue.Overflow{Always: true, Silent: true}}
+	if err := rp.keep(ctx, d, m, keepers, text); err != nil {
 		return false, err
 	}
 
@@ -63,82 +68,135 @@ func (rp *reporter) keepUnreturned(ctx context.Context, m storage.QueueMessage,
 	if !bounces {
 		d.Reports = reports
 	}
-	return !bounces, rp.tellKeepers(ctx, d, m, kept, recipients)
+	return !bounces, rp.tellKeepers(ctx, d, m, keepers, text, recipients)
 }
 
-// keepers returns the accounts that keep a message: those that own the address which passed it on, or
-// else the postmaster's, or else an administrator. Their forwards do not count.
-func (rp *reporter) keepers(ctx context.Context, c storedqueue.Custody) ([]int64, error) {
-	postmaster, err := rp.postmaster(ctx, textutil.DomainOf(c.For), rp.cfg.Hostname)
+// noticeSize is the room that a keeper needs beside the message, in bytes.
+const noticeSize = 4 << 10
+
+// keeperStore is a [Store] that knows who keeps mail.
+type keeperStore interface {
+	Keepers(ctx context.Context, address string, size int64) ([]storage.Account, error)
+	StoredCopy(ctx context.Context, trace string, account int64) (int64, error)
+	Level() int
+}
+
+var _ keeperStore = (*storage.Store)(nil)
+
+// keepers returns those of the account, alias or group that has passed a message on.
+func (q *Queue) keepers(ctx context.Context, c storedqueue.Custody, size int64) ([]storage.Account, error) {
+	if q.keeping == nil {
+		return nil, nil
+	}
+
+	address := cmp.Or(c.For, c.Target)
+	to, err := q.cfg.Store.Resolve(ctx, address)
+	if err != nil && !refusesReport(err) {
+		return nil, err
+	}
+	if to.Route.Find(address).Kind != mailroute.Group { // a group's copy is for many members
+		address = cmp.Or(cmp.Or(to.Route.Forwarders()[c.Target]...), address)
+	}
+	return q.keeping.Keepers(ctx, address, size)
+}
+
+// kept returns the message that is in custody, without the bounce that may enclose it.
+func (o *original) kept(c storedqueue.Custody) (*io.SectionReader, error) {
+	text := io.NewSectionReader(o.body, 0, o.body.Size())
+	if !c.Enclosed {
+		return text, nil
+	}
+
+	report, err := message.Scan(io.NewSectionReader(text, 0, text.Size()))
 	if err != nil {
 		return nil, err
 	}
-
-	candidates := []string{c.For, postmaster, c.Administrator}
-	if c.Full { // a copy that waits for space would follow the forward again
-		candidates = []string{postmaster, c.Administrator, c.For}
-	}
-
-	for _, address := range candidates {
-		to, err := rp.cfg.Store.Resolve(ctx, address)
-		if err != nil && !refusesReport(err) {
-			return nil, err
-		}
-		if len(to.Owners) > 0 && len(to.Groups) == 0 {
-			return slices.Clone(to.Owners), nil
+	for _, part := range report.Root.Children {
+		if part.Enclosed() {
+			text = io.NewSectionReader(o.body, part.BodyOffset, part.BodySize)
 		}
 	}
-	return nil, nil
+	return text, nil
 }
 
-// keep stores the message, without the bounce that may enclose it, and returns its structure.
-func (rp *reporter) keep(ctx context.Context, d storage.Delivery, m storage.QueueMessage,
-	about *original) (*message.Message, error) {
-	text := io.NewSectionReader(about.body, 0, about.body.Size())
-	if m.Custody.Enclosed {
-		report, err := message.Scan(io.NewSectionReader(text, 0, text.Size()))
+// keep stores a message for those of its keepers who have no copy.
+func (rp *reporter) keep(ctx context.Context, d storage.Delivery, m storage.QueueMessage, keepers []storage.Account,
+	text *io.SectionReader) error {
+	for _, keeper := range keepers {
+		stored, err := rp.queue.keeping.StoredCopy(ctx, m.Custody.Trace, keeper.ID)
 		if err != nil {
-			return nil, err
+			return err
 		}
+		if stored == 0 {
+			d.Recipients = append(d.Recipients, keeper.ID)
+		}
+	}
+	if len(d.Recipients) == 0 {
+		return nil
+	}
 
-		for _, part := range report.Root.Children {
-			if part.Enclosed() {
-				text = io.NewSectionReader(about.body, part.BodyOffset, part.BodySize)
-			}
+	d.Transaction = sha256.Sum256(fmt.Append(nil, "keep ", m.Custody.Trace, d.Recipients))
+	d.Trail = &storage.Trail{ID: m.Custody.Trace, Node: rp.cfg.Node, Sender: m.Sender, Via: storedqueue.ViaQueue}
+	return rp.store(ctx, d, io.NewSectionReader(text, 0, text.Size()))
+}
+
+// tellKeepers explains why a message is in their mailboxes. The notice also follows their forwards, unless it
+// is about junk, or about what may be such a notice that has come back.
+func (rp *reporter) tellKeepers(ctx context.Context, d storage.Delivery, m storage.QueueMessage,
+	keepers []storage.Account, text *io.SectionReader, failed []storage.QueueRecipient) error {
+	raw, err := rp.keptNotice(ctx, m, keepers[0], text, failed)
+	if err != nil {
+		return err
+	}
+
+	const loop = "5.4.6"
+	follows := !d.Junk && (m.Sender != "" || m.Custody.Enclosed) && !strings.Contains(failed[0].Reply, loop)
+	d.Outbound = &storage.Outbound{EightBit: message.HasEightBit(raw)}
+	for _, keeper := range keepers {
+		d.Recipients = append(d.Recipients, keeper.ID)
+
+		to, err := rp.cfg.Store.Resolve(ctx, keeper.Address)
+		if err != nil {
+			return err
+		}
+		if follows {
+			addReaders(&d, to.Accounts, to.Remote)
 		}
 	}
 
+	d.Trail = &storage.Trail{Node: rp.cfg.Node, Via: storedqueue.ViaKeeperReport}
+	return rp.store(ctx, d, bytes.NewReader(raw))
+}
+
+// keptNotice returns the signed notice that a message was kept.
+func (rp *reporter) keptNotice(ctx context.Context, m storage.QueueMessage, keeper storage.Account,
+	text *io.SectionReader, failed []storage.QueueRecipient) ([]byte, error) {
 	kept, err := message.Scan(io.NewSectionReader(text, 0, maxReturnedHeader))
 	if err != nil {
 		return nil, err
 	}
 
-	d.Transaction = sha256.Sum256(fmt.Append(nil, "keep ", m.Custody.Trace, d.Recipients))
-	d.Trail = &storage.Trail{ID: m.Custody.Trace, Node: rp.cfg.Node, Sender: m.Sender, Via: storedqueue.ViaQueue}
-	return kept, rp.store(ctx, d, text)
+	words := cmp.Or(wordsIn(rp.cfg.Language(ctx, keeper.ID)), &english)
+	title := (&reportText{about: subjectOf(kept)}).title()
+	body := fmt.Sprintf(words.kept, title, keeper.Address, m.Custody.Trace) + "\n\n"
+	for _, r := range failed {
+		body += fmt.Sprintf("<%s>: %s\n", r.Address, quoteReply(r))
+	}
+
+	notice := rp.newMessage("postmaster@"+rp.cfg.Hostname, keeper.Address, words.keptSubject+title, "auto-generated")
+	notice.Body = compose.Text(body)
+	thread(notice, kept)
+	return rp.signed(ctx, notice)
 }
 
-// tellKeepers explains why a message has appeared in their mailboxes.
-func (rp *reporter) tellKeepers(ctx context.Context, d storage.Delivery, m storage.QueueMessage,
-	kept *message.Message, failed []storage.QueueRecipient) error {
-	words := cmp.Or(wordsIn(rp.cfg.Language(ctx, d.Recipients[0])), &english)
-	title := (&reportText{about: kept}).title()
-	text := fmt.Sprintf(words.kept, title, m.Custody.Trace) + "\n\n"
-	for _, r := range failed {
-		text += fmt.Sprintf("<%s>: %s\n", r.Address, quoteReply(r))
+// subjectOf returns the message that a bounce encloses, or else m.
+func subjectOf(m *message.Message) *message.Message {
+	for _, part := range m.Root.Children {
+		if m.Root.Subtype == "report" && part.Envelope != nil {
+			return &message.Message{Envelope: part.Envelope}
+		}
 	}
-
-	from := "postmaster@" + rp.cfg.Hostname
-	notice := rp.newMessage(from, from, words.keptSubject+title, "auto-generated")
-	notice.Body = compose.Text(text)
-	thread(notice, kept)
-	raw, err := notice.Bytes()
-	if err != nil {
-		return err
-	}
-
-	d.Trail = &storage.Trail{Node: rp.cfg.Node, Via: storedqueue.ViaKeeperReport}
-	return rp.store(ctx, d, bytes.NewReader(raw))
+	return m
 }
 
 // store delivers a text as d says.

@@ -32,15 +32,15 @@ func TestMailThatCannotBeReturnedIsKept(t *testing.T) {
 		raw, sender           string
 		notify                storage.Notify
 		takesBounces, hasCopy bool
-		stored, bounces       int
+		stored, sent          int // sent counts bounces, and notices that follow the forward
 	}{
-		"returned":       {raw: foreignMessage, sender: "carl@example.com", takesBounces: true, bounces: 1},
+		"returned":       {raw: foreignMessage, sender: "carl@example.com", takesBounces: true, sent: 1},
 		"bounce refused": {raw: foreignMessage, sender: "carl@example.com", stored: 2},
-		"too large":      {raw: large, sender: "carl@example.com", takesBounces: true, stored: 2, bounces: 1},
+		"too large":      {raw: large, sender: "carl@example.com", takesBounces: true, stored: 2, sent: 2},
 		"null sender":    {raw: foreignMessage, stored: 2},
-		"has a copy":     {raw: foreignMessage, sender: "carl@example.com", hasCopy: true, stored: 1},
+		"has a copy":     {raw: foreignMessage, sender: "carl@example.com", hasCopy: true, stored: 2},
 		"forged sender": {raw: foreignMessage, sender: "carl@example.com", notify: storage.NotifyNever,
-			takesBounces: true, stored: 2},
+			takesBounces: true, stored: 2, sent: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -64,11 +64,8 @@ func TestMailThatCannotBeReturnedIsKept(t *testing.T) {
 			f.drained()
 
 			stored := f.inbox()
-			if c.notify == storage.NotifyNever {
-				stored = f.mailbox("Junk")
-			}
-			if len(stored) != c.stored || len(relay.got()) != c.bounces {
-				t.Fatalf("%d messages are stored and %d returned, want %d and %d", len(stored), len(relay.got()), c.stored, c.bounces)
+			if len(stored) != c.stored || len(relay.got()) != c.sent {
+				t.Fatalf("%d messages are stored and %d sent, want %d and %d", len(stored), len(relay.got()), c.stored, c.sent)
 			}
 			if c.stored == 2 && (stored[0] != c.raw || !strings.Contains(stored[1], "Subject: Kept here: offer")) {
 				t.Errorf("the mailbox has %.600q, want the message and a notice", stored)

@@ -35,17 +35,9 @@ func (rp *reporter) newMessage(from, to, subject, autoSubmitted string) *ownMess
 // the report's subject in its trace.
 func (rp *reporter) deliver(ctx context.Context, m *ownMessage, to, about string, id [32]byte,
 	reports []storage.QueueReport) error {
-	raw, err := m.Bytes()
+	raw, err := rp.signed(ctx, m)
 	if err != nil {
 		return err
-	}
-
-	if rp.cfg.Sign != nil {
-		fields, err := rp.cfg.Sign(ctx, rp.cfg.Hostname, raw)
-		if err != nil {
-			return err
-		}
-		raw = append([]byte(fields), raw...)
 	}
 
 	accounts, elsewhere, err := rp.readers(ctx, to)
@@ -66,22 +58,34 @@ func (rp *reporter) deliver(ctx context.Context, m *ownMessage, to, about string
 		d.Trail.Via = storedqueue.ViaPostmasterReport
 	}
 
-	for _, a := range accounts {
-		d.Recipients = append(d.Recipients, a.ID)
-	}
-
-	if len(elsewhere) > 0 {
-		d.Outbound = &storage.Outbound{UTF8: m.utf8, TLSNo: m.noTLS, EightBit: !textutil.IsASCII(string(raw))}
-	}
-
-	for _, address := range elsewhere {
-		d.Outbound.Recipients = append(d.Outbound.Recipients, storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever}) // RFC 3461 section 6.1
-	}
+	d.Outbound = &storage.Outbound{UTF8: m.utf8, TLSNo: m.noTLS, EightBit: !textutil.IsASCII(string(raw))}
+	addReaders(&d, accounts, elsewhere)
 	return rp.store(ctx, d, bytes.NewReader(raw))
 }
 
+// signed returns the text of a generated message.
+func (rp *reporter) signed(ctx context.Context, m *ownMessage) ([]byte, error) {
+	raw, err := m.Bytes()
+	if err != nil || rp.cfg.Sign == nil {
+		return raw, err
+	}
+
+	fields, err := rp.cfg.Sign(ctx, rp.cfg.Hostname, raw)
+	return append([]byte(fields), raw...), err
+}
+
+// addReaders adds recipients to the delivery of a report, which causes no further one (RFC 3461 section 6.1).
+func addReaders(d *storage.Delivery, accounts []storage.Account, elsewhere []string) {
+	for _, a := range accounts {
+		d.Recipients = append(d.Recipients, a.ID)
+	}
+	for _, address := range elsewhere {
+		d.Outbound.Recipients = append(d.Outbound.Recipients, storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever})
+	}
+}
+
 // readers returns the local accounts and remote addresses that receive a report sent to address.
-// For a group, these are its owners.
+// For a group, these are its owners, or else the account that forwards to it.
 func (rp *reporter) readers(ctx context.Context,
 	address string) (accounts []storage.Account, elsewhere []string, err error) {
 	to, err := rp.cfg.Store.Resolve(ctx, address)
@@ -94,6 +98,11 @@ func (rp *reporter) readers(ctx context.Context,
 
 	accounts, elsewhere = slices.Clone(to.Accounts), slices.Clone(to.Remote) // the store's cache shares these slices
 	for _, g := range to.Groups {
+		if forwarder := to.Route.Find(to.Route.Find(g.Address).Behind); forwarder.Account != 0 {
+			accounts = append(accounts, storage.Account{ID: forwarder.Account})
+			continue
+		}
+
 		owner, err := rp.cfg.Store.Resolve(ctx, g.Owner)
 		if err != nil {
 			return nil, nil, err
@@ -103,12 +112,9 @@ func (rp *reporter) readers(ctx context.Context,
 			elsewhere = append(elsewhere, g.Owner)
 		}
 
-		accounts = append(accounts, owner.Accounts...)
-		elsewhere = append(elsewhere, owner.Remote...)
-		for _, owners := range owner.Groups {
-			accounts = append(accounts, owners.Accounts...)
-			elsewhere = append(elsewhere, owners.Remote...)
-		}
+		mailboxes, remote := owner.Destinations()
+		accounts = append(accounts, mailboxes...)
+		elsewhere = append(elsewhere, remote...)
 	}
 
 	if len(accounts) == 0 && len(elsewhere) == 0 {

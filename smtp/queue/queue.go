@@ -93,6 +93,9 @@ type Config struct {
 	// ReturnTo, if set, maps a reverse path to the address that receives its reports: the original
 	// sender, if the path was rewritten for forwarding.
 	ReturnTo func(ctx context.Context, sender string) (string, error)
+	// KeeperAddress, if set, returns the local part of an address whose bounces an account keeps. It is for
+	// Trivet's own packages, and may change.
+	KeeperAddress func(ctx context.Context, account int64) (string, error)
 	// LeaveFields, if set, returns a member's signed unsubscribe fields for the list message with
 	// the given header.
 	LeaveFields func(ctx context.Context, header []byte, member string) (string, error)
@@ -129,6 +132,7 @@ type Queue struct {
 
 	// Methods that the released Store interface lacks; nil if cfg.Store does not have them.
 	mailboxes mailboxStore
+	keeping   keeperStore
 	orphans   orphanStore
 
 	leases      *combiner[leaseRequest]
@@ -205,6 +209,7 @@ func New(cfg Config) *Queue {
 		callouts: make(chan struct{}, maxCallouts),
 	}
 	q.mailboxes, _ = cfg.Store.(mailboxStore)
+	q.keeping, _ = cfg.Store.(keeperStore)
 	q.orphans, _ = cfg.Store.(orphanStore)
 
 	q.http = q.newHTTP()

@@ -57,11 +57,16 @@ func (rp *reporter) compose(ctx context.Context, m storage.QueueMessage, reader 
 		m.Return = storage.ReturnHeaders // the postmaster must not see the body
 	}
 
+	forwarded := false
+	if reader.end == EndReported {
+		recipients, forwarded = asWritten(m, recipients)
+	}
+
 	to := reader.address
 	utf8 := !textutil.IsASCII(to) || slices.ContainsFunc(recipients, func(r storage.QueueRecipient) bool { return !textutil.IsASCII(r.Address) })
 	until := m.Created.Add(rp.cfg.Limits.Expire)
 	words := reportText{words: rp.wordsFor(ctx, m, about), kind: kind, about: about.structure,
-		created: m.Created, until: until, recipients: recipients, host: rp.cfg.Hostname}
+		created: m.Created, until: until, recipients: recipients, host: rp.cfg.Hostname, forwarded: forwarded}
 	words.attached = kind == storage.NoticeFailed && m.Return != storage.ReturnHeaders
 
 	out := rp.newMessage("postmaster@"+rp.cfg.Hostname, to, words.subject(), "auto-replied")

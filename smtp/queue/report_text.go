@@ -21,6 +21,7 @@ type words struct {
 	causes    [causeDropped + 1]string
 	delays    map[cause]string // causeRefused is the default
 	attached  string
+	forwarded string
 	inPlaceOf string // for the postmaster; takes the sender and the trace ID
 	subject   string
 	sent      string
@@ -28,7 +29,7 @@ type words struct {
 	details   string
 
 	keptSubject string
-	kept        string // takes the subject and the trace ID
+	kept        string // takes the subject, the mailbox and the trace ID
 }
 
 var english = words{
@@ -88,15 +89,16 @@ var english = words{
 	},
 	inPlaceOf: "As postmaster, you get this report in place of the sender <%s>. " +
 		"See 'trivet trace %s'.",
-	attached: "Your message is attached.",
-	subject:  "Subject: ",
-	sent:     "Sent: ",
-	date:     "Monday, 2 January 2006, 15:04 (MST)",
-	details:  "Details for administrators",
+	forwarded: "That address passes its mail on, and this is about one place where it goes. Others may have the message.",
+	attached:  "Your message is attached.",
+	subject:   "Subject: ",
+	sent:      "Sent: ",
+	date:      "Monday, 2 January 2006, 15:04 (MST)",
+	details:   "Details for administrators",
 
 	keptSubject: "Kept here: ",
-	kept: "The message \"%s\" could be neither passed on nor returned whole to its sender, so it " +
-		"was put into this mailbox. Your administrator finds the details with 'trivet trace %s'.",
+	kept: "The message \"%s\" could be neither passed on nor returned whole to its sender. You " +
+		"find it, or the next server's report, in the mailbox of %s. Your administrator finds the details with 'trivet trace %s'.",
 }
 
 var german = words{
@@ -160,15 +162,16 @@ var german = words{
 	},
 	inPlaceOf: "Als Postmaster erhalten Sie diesen Bericht anstelle des Absenders <%s>. " +
 		"Siehe 'trivet trace %s'.",
-	attached: "Ihre Nachricht ist angehängt.",
-	subject:  "Betreff: ",
-	sent:     "Gesendet: ",
-	date:     "02.01.2006, 15:04 (MST)",
-	details:  "Einzelheiten für Administratoren",
+	forwarded: "Diese Adresse leitet Post weiter, und dies betrifft eines der Ziele. Andere können die Nachricht erhalten haben.",
+	attached:  "Ihre Nachricht ist angehängt.",
+	subject:   "Betreff: ",
+	sent:      "Gesendet: ",
+	date:      "02.01.2006, 15:04 (MST)",
+	details:   "Einzelheiten für Administratoren",
 
 	keptSubject: "Hier behalten: ",
-	kept: "Die Nachricht „%s“ ließ sich weder weitergeben noch vollständig zurücksenden und liegt " +
-		"deshalb in diesem Postfach. Einzelheiten findet Ihr Administrator mit 'trivet trace %s'.",
+	kept: "Die Nachricht „%s“ ließ sich weder weitergeben noch vollständig zurücksenden. Sie oder der " +
+		"Bericht des nächsten Servers liegt im Postfach von %s. Einzelheiten findet Ihr Administrator mit 'trivet trace %s'.",
 }
 
 // wordsIn returns the texts for a language tag such as de-AT, or nil if there are none.
@@ -192,6 +195,7 @@ type reportText struct {
 	recipients     []storage.QueueRecipient
 	host           string
 	attached       bool // the report returns more than the header
+	forwarded      bool // a recipient stands for the target of its forward
 }
 
 // maxShownSubject bounds the subject that is repeated, in characters.
@@ -228,6 +232,9 @@ func (rt *reportText) text() string {
 
 	fmt.Fprintf(&b, "\n    %s%s\n    %s%s\n",
 		rt.words.subject, rt.title(), rt.words.sent, rt.when(rt.created))
+	if rt.forwarded {
+		b.WriteString("\n" + rt.words.forwarded + "\n")
+	}
 	rt.explain(&b)
 
 	if end := rt.words.ends[rt.kind]; strings.Contains(end, "%s") {

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/mail/bounce"
+	mailroute "trivet/internal/mail/route"
 	"trivet/storage"
 )
 
@@ -15,7 +17,10 @@ const delimiters = "+-=_~"
 
 // returnPath returns the envelope sender for other servers. A message gets its own only if mail to that
 // subaddress reaches the sender.
-func (q *Queue) returnPath(ctx context.Context, m storage.QueueMessage) (string, error) {
+func (q *Queue) returnPath(ctx context.Context, m storage.QueueMessage, r storage.QueueRecipient) (string, error) {
+	if isDoubtful(m, r) {
+		return q.keeperPath(ctx, m)
+	}
 	if !m.OwnReturnPath {
 		return m.Sender, nil
 	}
@@ -35,10 +40,46 @@ func (q *Queue) returnPath(ctx context.Context, m storage.QueueMessage) (string,
 	return m.Sender, nil
 }
 
+// isPassedOn reports whether m is somebody else's message: from another server, or from a site's form.
+func isPassedOn(m storage.QueueMessage) bool { return m.Custody.Trace != "" && !m.Custody.Bounce }
+
+// isDoubtful reports whether m is passed on for a sender who must get no bounce. Another server's null sender
+// stays (RFC 5321 section 4.5.5).
+func isDoubtful(m storage.QueueMessage, r storage.QueueRecipient) bool {
+	return isPassedOn(m) && r.Notify&storage.NotifyNever != 0 && (m.Sender != "" || forPostmaster(r))
+}
+
+// keeperPath returns the address by which a later bounce reaches the keeper of a message, or else the sender.
+func (q *Queue) keeperPath(ctx context.Context, m storage.QueueMessage) (string, error) {
+	keepers, err := q.keepers(ctx, m.Custody, 0)
+	if err != nil || len(keepers) == 0 || q.cfg.KeeperAddress == nil || q.keeping.Level() < mailroute.KeeperLevel {
+		return m.Sender, err
+	}
+
+	local, err := q.cfg.KeeperAddress(ctx, keepers[0].ID)
+	if err != nil {
+		return "", err
+	}
+
+	// A server that shares the domain would not know the address.
+	path := local + "@" + textutil.DomainOf(cmp.Or(m.Custody.For, keepers[0].Address))
+	to, err := q.cfg.Store.Resolve(ctx, path)
+	if !to.Local {
+		path = local + "@" + q.cfg.Hostname
+	}
+	return path, err
+}
+
+// reportsAsUsual reports whether r's options for reports are only for this queue. The next server must not
+// be asked to drop somebody else's message, unless its bounce could only go to a forged sender.
+func (t *transaction) reportsAsUsual(r storage.QueueRecipient) bool {
+	return isPassedOn(t.message) && (!isDoubtful(t.message, r) || t.sender() != t.message.Sender)
+}
+
 // refusesReturnPath reports whether the server has taken nothing, and blames the message's own return
 // path. Some relays accept only the exact addresses that they know.
 func (t *transaction) refusesReturnPath() bool {
-	ownPath := t.sendAs == "" && t.sender() != t.message.Sender
+	ownPath := t.message.OwnReturnPath && t.sendAs == "" && t.sender() != t.message.Sender
 	maybeAccepted := t.maybeAccepted || slices.ContainsFunc(t.replies, reply.positive)
 	if !ownPath || maybeAccepted {
 		return false

@@ -266,7 +266,7 @@ func (c *client) mailLine(t *transaction) string {
 
 func (c *client) rcptLine(t *transaction, r storage.QueueRecipient) string {
 	line := "RCPT TO:<" + c.path(r.Address) + ">"
-	if !c.ext.dsn {
+	if !c.ext.dsn || t.reportsAsUsual(r) {
 		return line
 	}
 

@@ -58,11 +58,10 @@ func (s *People) Reached(ctx context.Context, member string) ([]string, error) {
 		return r.passToMembers(visit{}, Group{Members: []string{member}})
 	})
 
-	reached := slices.DeleteFunc(r.out.Remote, func(address string) bool { return strings.HasPrefix(address, "*@") })
-	for _, step := range r.out.Route {
-		if step.Account != 0 {
-			reached = append(reached, step.Address)
-		}
+	accounts, remote := r.out.Route.Members()
+	reached := slices.DeleteFunc(remote, func(address string) bool { return strings.HasPrefix(address, "*@") })
+	for _, step := range accounts {
+		reached = append(reached, step.Address)
 	}
 	return uniqueTexts(reached), engine.ReadError("resolve "+engine.Quote(member), err)
 }

@@ -37,6 +37,17 @@ func (r Recipient) Known() bool {
 	return len(r.Accounts) > 0 || len(r.Remote) > 0 || len(r.Groups) > 0
 }
 
+// Destinations returns all mailboxes and remote addresses that get the mail, also through groups. It is for
+// Trivet's own packages, and may change.
+func (r Recipient) Destinations() (accounts []Account, remote []string) {
+	accounts, remote = slices.Clone(r.Accounts), slices.Clone(r.Remote)
+	for _, g := range r.Groups {
+		accounts = append(accounts, g.Accounts...)
+		remote = append(remote, g.Remote...)
+	}
+	return uniqueAccounts(accounts), uniqueTexts(remote)
+}
+
 // Full reports whether all destinations are local mailboxes whose quota size bytes would exceed.
 func (r Recipient) Full(size int64) bool {
 	return len(r.Accounts) > 0 && len(r.Remote)+len(r.Groups) == 0 &&
@@ -56,26 +67,45 @@ func (s *Store) Resolve(ctx context.Context, address string) (Recipient, error) 
 	if r, ok := memo.Lookup(&s.resolved, version, address); ok {
 		return r, nil
 	}
-	r := resolver{seen: map[string]finding{}}
-	err = s.engine.Read(ctx, func(c *engine.Conn) error {
-		r.c = c
-		if err := r.expand(address); err != nil || r.out.Known() || r.out.Shared != "" {
-			return err
+
+	r, err := s.ResolveAvoiding(ctx, address, nil)
+
+	// Results with a quota are not cached, because they need current usage.
+	limited := func(a Account) bool { return a.QuotaBytes > 0 || a.QuotaMessages > 0 }
+	if r.Known() && !slices.ContainsFunc(r.Accounts, limited) {
+		memo.Keep(&s.resolved, version, address, r)
+	}
+	return r, err
+}
+
+// ResolveAvoiding is [Store.Resolve] for a canonical address, and a message that some groups refuse. It is
+// for Trivet's own packages, and may change.
+func (s *Store) ResolveAvoiding(ctx context.Context, address string, closed []string) (Recipient, error) {
+	var r Recipient
+	err := s.engine.Read(ctx, func(c *engine.Conn) (err error) {
+		r, err = resolve(c, address, closed, nil)
+		if stranded := r.Route.Stranded(); err == nil && stranded != nil {
+			r, err = resolve(c, address, closed, stranded)
 		}
-		var err error
-		r.out.Local, err = c.Row("SELECT 1 FROM domain WHERE name = ?", nil, DomainOf(address))
 		return err
 	})
 	if err != nil {
 		return Recipient{}, engine.ReadError("resolve "+engine.Quote(address), err)
 	}
-	r.out.Local = r.out.Local || r.out.Known()
-	// Results with a quota are not cached, because they need current usage.
-	limited := func(a Account) bool { return a.QuotaBytes > 0 || a.QuotaMessages > 0 }
-	if r.out.Known() && !slices.ContainsFunc(r.out.Accounts, limited) {
-		memo.Keep(&s.resolved, version, address, r.out)
+	return r, nil
+}
+
+func resolve(c *engine.Conn, address string, closed, stranded []string) (_ Recipient, err error) {
+	r := resolver{c: c, seen: map[string]finding{}, expanded: map[string][]int64{}, closed: closed, stranded: stranded}
+	if err := r.expand(address); err != nil {
+		return Recipient{}, err
 	}
-	return r.out, nil
+
+	r.out.Local = r.out.Known()
+	if !r.out.Local && r.out.Shared == "" {
+		r.out.Local, err = c.Row("SELECT 1 FROM domain WHERE name = ?", nil, DomainOf(address))
+	}
+	return r.out, err
 }
 
 // Owner returns the ID of the account that owns a canonical address, or 0 unless there is exactly

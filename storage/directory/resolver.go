@@ -1,7 +1,6 @@
 package directory
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -21,8 +20,14 @@ type resolver struct {
 	// results must stay those of earlier releases.
 	ownersOnly bool
 	noCatchAll bool
-	entry      string // the first account, alias or group that the address resolves through
-	// members holds the direct members of the groups seen so far. It is nil outside a group.
+	closed     []string // the groups that refuse the message
+	stranded   []string // the accounts that keep a copy, whatever their forward says
+	// expanded holds the accounts that are members of each group that sends a copy of its own.
+	expanded map[string][]int64
+
+	entry string // the first account, alias or group that the address resolves through
+	// members holds the direct members of the groups seen so far. It is nil outside a group, and behind a
+	// member's forward.
 	members  map[string]bool
 	forwards []forwarding // not followed yet
 }
@@ -34,6 +39,7 @@ const (
 	foundHere finding = iota + 1
 	foundElsewhere
 	foundNowhere
+	foundClosed
 )
 
 // visit is an address that is being resolved.
@@ -45,6 +51,7 @@ type visit struct {
 	// member marks a group's member, or another spelling of it. A catch-all must not get the mail for a
 	// mistyped one. The targets of a member's alias or forward are resolved as usual.
 	member bool
+	behind string // see [route.Step]
 }
 
 type forwarding struct {
@@ -88,7 +95,7 @@ func (r *resolver) follow(v visit) (found bool, err error) {
 	}
 	r.seen[address] = foundHere
 	v.step = len(r.out.Route)
-	r.out.Route = append(r.out.Route, route.Step{Address: address})
+	r.out.Route = append(r.out.Route, route.Step{Address: address, Behind: v.behind})
 	for _, kind := range [...]func(visit) (bool, error){r.account, r.alias, r.group} {
 		if found, err = kind(v); found || err != nil {
 			r.entry = address // the outermost call sets it last
@@ -103,7 +110,8 @@ func (r *resolver) follow(v visit) (found bool, err error) {
 
 // passTo follows a target of an address, and reports whether the target exists.
 func (r *resolver) passTo(from visit, target string) (bool, error) {
-	found, err := r.follow(visit{address: target, depth: from.depth + 1, owns: from.owns, member: from.member})
+	found, err := r.follow(visit{address: target, depth: from.depth + 1, owns: from.owns, member: from.member,
+		behind: from.behind})
 	step := &r.out.Route[from.step]
 	switch r.seen[target] {
 	case foundHere:
@@ -111,6 +119,8 @@ func (r *resolver) passTo(from visit, target string) (bool, error) {
 	case foundElsewhere:
 		step.Leaves = true
 		step.Remote = append(step.Remote, target)
+	case foundClosed:
+		step.Closed = append(step.Closed, target)
 	}
 	return found, err
 }
@@ -139,12 +149,15 @@ func (r *resolver) account(v visit) (bool, error) {
 		r.out.Owners = append(r.out.Owners, a.ID)
 	}
 	step := &r.out.Route[v.step]
+	step.Kind = route.Account
 	step.Account = a.ID
+	step.Disabled = a.Disabled
 	step.Keeps = true
 	v.owns = false
 	v.member = false
+	v.behind = a.Address
 	_, err = r.c.Row("SELECT keep, targets FROM forward WHERE account_id = ?", func(st *sqlite.Stmt) {
-		step.Keeps = st.ColumnBool(0)
+		step.Keeps = st.ColumnBool(0) || slices.Contains(r.stranded, a.Address)
 		r.forwards = append(r.forwards, forwarding{v, strings.Fields(st.ColumnText(1))})
 	}, a.ID)
 	if err != nil {
@@ -167,80 +180,10 @@ func (r *resolver) alias(v visit) (bool, error) {
 	if err != nil || len(targets) == 0 {
 		return false, err
 	}
+	r.out.Route[v.step].Kind = route.Alias
 	r.out.Route[v.step].List = true
 	v.member = false
 	return true, r.passToAll(v, targets)
-}
-
-// group adds a group with its members' destinations. Nested groups are flattened.
-func (r *resolver) group(v visit) (bool, error) {
-	var g Group
-	found, err := r.c.Row("SELECT "+groupColumns+" FROM mail_group WHERE address = ?",
-		func(st *sqlite.Stmt) { g = scanGroup(st) }, v.address)
-	if err != nil || !found || r.ownersOnly {
-		return found, err
-	}
-	if err := g.readAddresses(r.c); err != nil {
-		return true, err
-	}
-	r.out.Route[v.step].List = true
-	if r.members != nil {
-		return true, r.passToMembers(v, g)
-	}
-	if err := r.expandGroup(v, &g); err != nil {
-		return true, err
-	}
-	r.out.Groups = append(r.out.Groups, g)
-	if g.SendAs && v.owns {
-		for _, a := range g.Accounts {
-			r.out.Owners = append(r.out.Owners, a.ID)
-		}
-	}
-	return true, nil
-}
-
-// expandGroup sets the destinations of a group. They get its copy whatever else they get, so they
-// are searched afresh.
-func (r *resolver) expandGroup(v visit, g *Group) error {
-	all := resolver{c: r.c, seen: map[string]finding{v.address: foundHere}, members: map[string]bool{},
-		out: Recipient{Route: r.out.Route}}
-	if err := all.passToMembers(v, *g); err != nil {
-		return err
-	}
-	err := all.followForwards()
-	r.out.Route = all.out.Route
-	g.Accounts = uniqueAccounts(all.out.Accounts)
-	g.Remote = uniqueTexts(all.out.Remote)
-	g.Missing = all.out.Missing
-	for _, address := range g.Remote {
-		if all.members[address] {
-			g.Subscribed = append(g.Subscribed, address)
-		}
-	}
-	return err
-}
-
-func (r *resolver) passToMembers(v visit, g Group) error {
-	v.owns = false
-	v.member = true
-
-	for _, member := range g.Members {
-		r.members[member] = true
-
-		addresses, err := expandMember(r.c, member)
-		if err != nil {
-			return err
-		}
-		if err := r.passToAll(v, addresses); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func uniqueAccounts(list []Account) []Account {
-	slices.SortFunc(list, func(a, b Account) int { return cmp.Compare(a.ID, b.ID) })
-	return slices.CompactFunc(list, func(a, b Account) bool { return a.ID == b.ID })
 }
 
 func uniqueTexts(list []string) []string {
@@ -273,6 +216,15 @@ func (r *resolver) domain(v visit) (bool, error) {
 		return r.remote(v), nil
 	}
 
+	switch owner, err := r.requestedOwner(v.address, p); {
+	case err != nil:
+		return false, err
+	case owner != "":
+		r.out.Route[v.step].Kind = route.Request
+		v.owns = false
+		return r.passTo(v, owner)
+	}
+
 	if v.member {
 		p.CatchAll = ""
 	}
@@ -281,8 +233,12 @@ func (r *resolver) domain(v visit) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	for _, candidate := range candidates {
+	for i, candidate := range candidates {
 		if found, err := r.passTo(v, candidate); found || err != nil {
+			r.out.Route[v.step].Kind = route.Spelling
+			if i == len(candidates)-1 && candidate == p.CatchAll {
+				r.out.Route[v.step].Kind = route.CatchAll
+			}
 			return found, err
 		}
 	}

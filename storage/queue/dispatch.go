@@ -73,6 +73,7 @@ type (
 		Notify    Notify `cbor:"4,keyasint,omitempty"`
 		Delivered bool   `cbor:"5,keyasint,omitempty"`
 		For       string `cbor:"6,keyasint,omitempty"`
+		Refusal   string `cbor:"7,keyasint,omitempty"`
 	}
 	// reported is the log encoding of a [QueueReport].
 	reported struct {
@@ -88,9 +89,12 @@ type (
 // Layout implements [engine.Layered]. Layout 2 adds verdicts and filings, layout 3 the original
 // sender and recipients, layout 4 labels, calendar parts and forwards, and layout 5 the subject,
 // the author and the rules for the trace, and the results of scripts. Layout 6 adds feedback, and
-// layout 7 the route, read receipts and the verdicts of bounces. Layout 8 adds held copies and wanted steps.
+// layout 7 the route, read receipts and the verdicts of bounces. Layout 8 adds held copies and wanted steps,
+// and layout 9 refused recipients and copies that are held beside a mailbox.
 func (b dispatch) Layout() uint8 {
 	switch {
+	case len(b.refused()) > 0, slices.ContainsFunc(b.Held, func(c heldCopy) bool { return c.Hold.Stored }):
+		return 9
 	case len(b.Held) > 0, b.Route.Wanted():
 		return 8
 	case b.Route != nil, b.Receipt != nil, b.Feedback.extended():
@@ -254,8 +258,12 @@ func (s *Store) encodeOutbound(o *Outbound) (*outbound, error) {
 			r.For = ""
 		}
 
+		if r.Junk && r.Notify&NotifyNever != 0 {
+			r.Notify |= flagJunk
+		}
+
 		out.Recipients = append(out.Recipients,
-			outboundRecipient{r.Address, domain, r.Original, r.Notify, r.Delivered, r.For})
+			outboundRecipient{r.Address, domain, r.Original, r.Notify, r.Delivered, r.For, clip(r.Refusal)})
 	}
 
 	if len(out.Recipients) == 0 {
@@ -325,6 +333,11 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 		}
 	}
 
+	for _, r := range b.refused() {
+		if err := addEvents(t, trail, []string{r.Address}, Event{Kind: EventFailed, Text: r.Refusal}); err != nil {
+			return nil, err
+		}
+	}
 	if err := b.hold(t, id, trail); err != nil {
 		return nil, err
 	}
@@ -388,19 +401,13 @@ func enqueue(t *engine.Tx, message, trail int64, b dispatch) (int64, error) {
 
 	var domains []string
 	for _, r := range o.Recipients {
-		state := StateDue
-		notice := Notice(0)
-		if r.Delivered {
-			state = StateSent
-			notice = NoticeDelivered
-		}
-
+		state, notice := r.start()
 		_, err := t.DB.Exec(`INSERT INTO queue_recipient (id, queue_id, address, domain, original,
 			notify, state, attempts, next, lease,
 			notice, told, doubtful, attempted, node, remote, reply, owner)
-			VALUES (?, ?, ?, ?, ?, ?, ?, 0, ?, 0, ?, 0, 0, 0, '', '', '', ?)`,
+			VALUES (?, ?, ?, ?, ?, ?, ?, 0, ?, 0, ?, 0, 0, 0, '', '', ?, ?)`,
 			t.NewID(), id, r.Address, r.Domain, r.Original, int64(r.Notify), int64(state),
-			o.NotBefore, int64(notice), r.owner(t, b.Trail.For))
+			o.NotBefore, int64(notice), r.Refusal, r.owner(t, b.Trail.For))
 		if err != nil {
 			return 0, err
 		}
@@ -420,6 +427,29 @@ func enqueue(t *engine.Tx, message, trail int64, b dispatch) (int64, error) {
 		}
 	}
 	return id, nil
+}
+
+// start returns the state in which a recipient enters the queue, and the report that is due at once.
+func (r outboundRecipient) start() (QueueState, Notice) {
+	switch {
+	case r.Delivered:
+		return StateSent, NoticeDelivered
+	case r.Refusal != "":
+		return StateFailed, NoticeFailed
+	}
+	return StateDue, 0
+}
+
+// refused returns the recipients that have failed before they are queued.
+func (b dispatch) refused() (all []outboundRecipient) {
+	if b.Outbound != nil {
+		for _, r := range b.Outbound.Recipients {
+			if r.Refusal != "" {
+				all = append(all, r)
+			}
+		}
+	}
+	return all
 }
 
 // Carries implements [engine.Carrier].

@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/mail/held"
 	"trivet/internal/mail/mailtrace"
+	"trivet/internal/mail/route"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -24,13 +25,25 @@ func (s *Store) heldPart() engine.Part {
 			created INTEGER NOT NULL, message_id INTEGER NOT NULL, trail INTEGER NOT NULL, sender TEXT NOT NULL,
 			options INTEGER NOT NULL, notify INTEGER NOT NULL) STRICT`,
 			`CREATE INDEX held_copy_for ON held_copy (on_for, spare, id, size)`,
+		}}, {Version: 51, Piece: 1, SQL: []string{
+			// reader is the account of a held.Reading, or 0 before that, and copy is the content in its mailbox.
+			// shown marks a copy that is there only because it is held. untold and rescued ask for a notice and
+			// for the release.
+			`ALTER TABLE held_copy ADD COLUMN reader INTEGER NOT NULL DEFAULT 0`,
+			`ALTER TABLE held_copy ADD COLUMN copy INTEGER NOT NULL DEFAULT 0`,
+			`ALTER TABLE held_copy ADD COLUMN shown INTEGER NOT NULL DEFAULT 0`,
+			`ALTER TABLE held_copy ADD COLUMN untold INTEGER NOT NULL DEFAULT 0`,
+			`ALTER TABLE held_copy ADD COLUMN rescued INTEGER NOT NULL DEFAULT 0`,
+			`CREATE INDEX held_copy_reader ON held_copy (reader, copy)`,
+			`CREATE INDEX held_copy_untold ON held_copy (reader) WHERE untold`,
+			`CREATE INDEX held_copy_rescued ON held_copy (id) WHERE rescued`,
 		}}},
 		Tables: []engine.Table{{Rank: 920, Name: "held_copy", Key: "id", HoldsMessages: true, Names: []string{"on_for"},
 			Mentions: engine.SQLMentions("SELECT DISTINCT on_for, 'held mail' FROM held_copy WHERE instr(on_for, ?)", ""),
 			Export: `SELECT h.created, author, subject, recipients FROM held_copy h
 				JOIN account a ON a.address = on_for WHERE a.id = ? AND h.id > a.id`}},
 		Commands:  heldCommands,
-		Triggers:  []engine.Trigger{engine.On(eraseHeld), engine.On(eraseHeldTenure)},
+		Triggers:  []engine.Trigger{engine.On(eraseHeld), engine.On(eraseHeldTenure), engine.On(markRescued)},
 		Housekeep: s.expireHeld,
 	}
 }
@@ -40,6 +53,8 @@ var (
 
 	kindReleaseHeld = engine.Declare(&heldCommands, 920, applyReleaseHeld).Since(held.Level).Changing(queueChanged)
 	kindRemoveHeld  = engine.Declare(&heldCommands, 921, applyRemoveHeld).Since(held.Level).Freeing()
+	kindReadHeld    = engine.Declare(&heldCommands, 1040, applyReadHeld).Since(route.KeeperLevel)
+	kindToldHeld    = engine.Declare(&heldCommands, 1041, applyToldHeld).Since(route.KeeperLevel)
 )
 
 // The texts of the trace's events, and the causes that they stand for.
@@ -64,6 +79,7 @@ func (s *Store) addRecipients(b *dispatch, o *Outbound) error {
 
 	byHold := map[held.Hold][]OutboundRecipient{}
 	for _, r := range o.Recipients {
+		r.Hold.Stored = r.Hold.Stored && s.engine.Level() >= route.KeeperLevel
 		byHold[r.Hold] = append(byHold[r.Hold], r)
 	}
 
@@ -105,8 +121,10 @@ func (b *dispatch) hold(t *engine.Tx, message, trail int64) error {
 	for _, c := range b.Held {
 		h := c.Hold
 		o := c.Outbound
-		_, err := t.DB.Exec("INSERT INTO held_copy VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-			t.NewID(), h.For, h.Virus, h.Spare, strings.Join(c.addresses(), "\n"), b.Trail.Author, b.Trail.Subject,
+		id := t.NewID()
+		_, err := t.DB.Exec(`INSERT INTO held_copy (id, on_for, virus, spare, recipients, author, subject, size, trace, created,
+			message_id, trail, sender, options, notify) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+			id, h.For, h.Virus, h.Spare, strings.Join(c.addresses(), "\n"), b.Trail.Author, b.Trail.Subject,
 			b.Content.Size, b.Trail.ID, t.At, message, trail, o.Sender, o.Options, int64(o.Recipients[0].Notify))
 		if err != nil {
 			return err
@@ -120,9 +138,13 @@ func (b *dispatch) hold(t *engine.Tx, message, trail int64) error {
 			return err
 		}
 
-		if err := boundHeld(t, h); err != nil {
+		if err := boundHeld(t, id, h); err != nil {
 			return err
 		}
+		if err := b.keepForwardersVerdict(t, message, h.For); err != nil {
+			return err
+		}
+		t.Changes(heldChanged)
 	}
 	return nil
 }
@@ -139,8 +161,9 @@ func addEvents(t *engine.Tx, trail int64, recipients []string, e Event) error {
 }
 
 // boundHeld enforces the limits of an address. Older spare copies make room. Other copies are the only
-// ones of their messages, so the new message is refused, as by a full mailbox, unless somebody wants it.
-func boundHeld(t *engine.Tx, h held.Hold) error {
+// ones of their messages, so the new message is refused, as by a full mailbox, unless somebody wants or
+// stores it. id is the new copy.
+func boundHeld(t *engine.Tx, id int64, h held.Hold) error {
 	if h.Wanted && !h.Spare {
 		return nil
 	}
@@ -152,10 +175,18 @@ func boundHeld(t *engine.Tx, h held.Hold) error {
 		return err
 	}
 
-	if len(excess) > 0 && !h.Spare {
+	if len(excess) == 0 || h.Spare {
+		return deleteHeld(t, excess)
+	}
+	if !h.Stored {
 		return engine.Fail("hold mail for "+h.For, engine.KindOverQuota, "see 'trivet spam held list'")
 	}
-	return deleteHeld(t, excess)
+
+	h.Spare = true
+	if _, err := t.DB.Exec("UPDATE held_copy SET spare = 1 WHERE id = ?", id); err != nil {
+		return err
+	}
+	return boundHeld(t, id, h)
 }
 
 func deleteHeld(t *engine.Tx, ids []int64) error {

@@ -8,6 +8,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/envelope"
 	"trivet/storage/engine"
 )
 
@@ -120,7 +121,7 @@ func (s *Store) QueueMessage(ctx context.Context, id int64) (QueueMessage, error
 				"see 'trivet queue list'")
 		}
 
-		if m.Account == 0 {
+		if m.Account == 0 || envelope.IsRewritten(m.Sender) { // an application redirects as its account
 			m.Custody, err = custodyOf(c, id)
 		}
 		return err

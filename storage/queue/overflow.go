@@ -32,7 +32,7 @@ const MailboxFull = "452 4.2.2"
 // mailbox was full.
 func (r QueueRecipient) Mailbox() bool { return r.Notify&flagMailbox != 0 }
 
-// Junk reports whether a copy queued for a full mailbox belongs in the Junk mailbox.
+// Junk reports whether the copy belongs in the Junk mailbox, if it is stored here.
 func (r QueueRecipient) Junk() bool { return r.Notify&flagJunk != 0 }
 
 // quotas maps IDs to accounts, with usage that includes the copies counted so far.
@@ -106,7 +106,7 @@ func (s *Store) queueOverflow(ctx context.Context, all []Delivery) ([]Delivery, 
 // queuesMail reports whether the delivery has a recipient that is still to be delivered to.
 func (d Delivery) queuesMail() bool {
 	return d.Outbound != nil && slices.ContainsFunc(d.Outbound.Recipients,
-		func(r OutboundRecipient) bool { return !r.Delivered })
+		func(r OutboundRecipient) bool { return !r.Delivered && r.Refusal == "" })
 }
 
 // withWaiting returns a copy of d.Outbound with account a added as a queued recipient.

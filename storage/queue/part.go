@@ -5,6 +5,7 @@ import (
 
 	"trivet/internal/base/memo"
 	"trivet/internal/mail/held"
+	"trivet/internal/mail/route"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -14,6 +15,7 @@ import (
 const (
 	queueChanged    engine.Topic = "queue"       // there may be something to send
 	retryWanted     engine.Topic = "queue retry" // an administrator asked for a retry
+	heldChanged     engine.Topic = "held mail"
 	gatewaysChanged engine.Topic = "gateways"
 )
 
@@ -26,8 +28,8 @@ type Store struct {
 	mailboxes *mailbox.Store
 	scripts   *scripts.Store
 
-	queued, retried *engine.Generation
-	leases          leaseAges
+	queued, retried, held *engine.Generation
+	leases                leaseAges
 
 	gatewaysVersion *engine.Generation
 	gateways        memo.Cache[struct{}, []netip.Prefix]
@@ -41,6 +43,7 @@ func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 		scripts:   scripts.New(e, mailboxes),
 		queued:    e.Follow(queueChanged),
 		retried:   e.Follow(retryWanted),
+		held:      e.Follow(heldChanged),
 
 		gatewaysVersion: e.Follow(gatewaysChanged),
 	}
@@ -66,7 +69,7 @@ func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 var commands engine.Commands
 
 var kindDeliver = engine.Declare(&commands, 33, applyDeliver).Since(1)
-var kindDispatch = engine.Declare(&commands, 80, applyDispatch).Since(2, 3, 5, 6, 9, 10, 12, held.Level)
+var kindDispatch = engine.Declare(&commands, 80, applyDispatch).Since(2, 3, 5, 6, 9, 10, 12, held.Level, route.KeeperLevel)
 var kindLease = engine.Declare(&commands, 81, applyLease).Since(2).Freeing()
 var kindRecord = engine.Declare(&commands, 82, applyRecord).
 	Since(2, verdictLevel).Changing(queueChanged).Freeing()
@@ -78,7 +81,7 @@ var kindForgetQueue = engine.Declare(&commands, 86, applyForgetQueue).Since(2).F
 var kindSetRoute = engine.Declare(&commands, 87, applySetRoute).Since(2, relayLevel).Changing(directory.Changed)
 var kindKeepPolicy = engine.Declare(&commands, 88, applyKeepPolicy).Since(2)
 var kindSetSenderRoute = engine.Declare(&commands, 91, applySetSenderRoute).Since(3, relayLevel)
-var kindDispatchAll = engine.Declare(&commands, 92, applyDispatchAll).Since(3, 5, 6, 9, 10, 12, held.Level)
+var kindDispatchAll = engine.Declare(&commands, 92, applyDispatchAll).Since(3, 5, 6, 9, 10, 12, held.Level, route.KeeperLevel)
 var kindRevokeTokens = engine.Declare(&commands, 93, applyRevokeTokens).Since(3)
 var kindSetSubmissionLimit = engine.Declare(&commands, 106, applySetSubmissionLimit).Since(2)
 var kindPutOutbox = engine.Declare(&commands, 163, applyPutOutbox).Since(3)

@@ -59,7 +59,7 @@ func withoutKnown(candidates, known []mailtrace.Outcome) (rest []mailtrace.Outco
 
 // forwardOutcomes returns an outcome for each local address that passed the message on.
 func (r *TrailRow) forwardOutcomes() (all []mailtrace.Outcome) {
-	if r.onFor != "" {
+	if r.onFor != "" && r.onFor != r.Queued { // a group that refuses a message is its own recipient
 		targets := slices.Concat(lines(r.Delivered), lines(r.Queued))
 		return []mailtrace.Outcome{{Address: r.onFor, State: mailtrace.Forwarded, Targets: targets}}
 	}

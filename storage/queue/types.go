@@ -93,6 +93,11 @@ type OutboundRecipient struct {
 	For string
 	// Hold, unless it is zero, keeps the copy from being queued. It is for Trivet's own packages, and may change.
 	Hold held.Hold
+	// Refusal, unless it is empty, is the SMTP reply with which the recipient has already failed: the queue
+	// only reports that. Junk says that a copy which is kept after a failure belongs in Junk. Both are for
+	// Trivet's own packages, and may change.
+	Refusal string
+	Junk    bool
 }
 
 // Trail describes how a message arrived. It starts the trace that `trivet trace` shows.

@@ -16,6 +16,7 @@ import (
 
 	"trivet/internal/base/concurrent"
 	"trivet/internal/base/crypt"
+	"trivet/internal/mail/route"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -122,6 +123,7 @@ type call struct {
 	Result  map[string]any
 	Secret  string     // a generated password, shown only once
 	Form    url.Values // the submitted form, to fill in again
+	reach   []string   // see noteReach
 }
 
 func (a *Admin) call(r *http.Request, v *web.Visit) (*call, error) {
@@ -205,6 +207,7 @@ func (v view) With(name, value string) string {
 	q.Del("about")
 	q.Del("cleared")
 	q.Del("remaining")
+	q.Del("reach")
 	q.Del("after") // a changed filter starts at the first page
 	q.Set(name, value)
 	if value == "" {
@@ -282,7 +285,9 @@ func (a *Admin) do(w http.ResponseWriter, c *call, section *section) error {
 	}
 	in, err := act.input(c, f)
 	if err == nil {
-		err = c.ask(act.op, in, &c.Result)
+		var changes []route.Change
+		err = c.ops.Operate(route.Collect(r.Context(), &changes), c.Account, act.op, in, &c.Result)
+		c.noteReach(changes)
 	}
 	if err != nil {
 		c.Problem, c.Form, c.Secret = err, r.PostForm, ""
@@ -306,6 +311,7 @@ func (a *Admin) do(w http.ResponseWriter, c *call, section *section) error {
 	query.Set("done", name)
 	query.Set("about", c.About)
 	c.passMentions(query)
+	query["reach"] = c.reach
 	http.Redirect(w, r, back+"?"+query.Encode(), http.StatusSeeOther)
 	return nil
 }

@@ -89,6 +89,7 @@ type remedy struct {
 var remedies = map[string]remedy{
 	"finding.mailbox-full-advice":       {"/admin/accounts", "admin.accounts", ""},
 	"finding.sending-limit-advice":      {"/admin/accounts", "admin.accounts", ""},
+	"finding.mail-unread-advice":        {"/admin/preview", "preview.title", ""},
 	"finding.member-missing-advice":     {"/admin/addresses", "admin.addresses", ""},
 	"finding.database-ownerless-advice": {"/admin/databases", "admin.databases", ""},
 	"finding.lockouts-advice":           {"/admin/bans", "admin.bans", ""},

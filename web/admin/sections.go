@@ -24,6 +24,7 @@ func allSections() []*section {
 		{path: "/admin/accounts", group: whom, Label: "admin.accounts", Sign: "person", template: "accounts", scoped: true, load: loadAccounts},
 		{path: "/admin/accounts/{name}", template: "account", scoped: true, load: loadAccount},
 		{path: "/admin/addresses", group: whom, Label: "admin.addresses", Sign: "at", template: "addresses", scoped: true, load: loadAddresses},
+		{path: "/admin/preview", Label: "preview.title", template: "preview", scoped: true, load: loadPreview},
 		{path: "/admin/addresses/{name}", template: "group", scoped: true, load: loadGroup},
 		{path: "/admin/addresses/alias/{name}", template: "alias", scoped: true, load: loadAlias},
 		{path: "/admin/provisioning", group: whom, Label: "bulk.title", Sign: "code",

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"trivet/internal/mail/route"
 	"trivet/node/control"
 	"trivet/node/datadir"
 )
@@ -24,6 +25,8 @@ type Invocation struct {
 	// Release restores the default signal handling, so that the next signal ends the process at
 	// once.
 	Release func()
+
+	reach []route.Change // that the node has reported, and that are not printed yet
 }
 
 // Ask calls a control operation of the running node, with the timeout for quick operations.

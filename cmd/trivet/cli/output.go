@@ -15,13 +15,17 @@ import (
 // columns are aligned and control characters are escaped.
 func (c *Invocation) Print(v any, text func(w io.Writer)) error {
 	if c.JSON {
-		encoder := json.NewEncoder(c.Out)
-		encoder.SetEscapeHTML(false)
-		return encoder.Encode(control.WithLists(v))
+		return encode(c.Out, c.withReach(v))
 	}
 	table := tabwriter.NewWriter(c.Out, 0, 8, 2, ' ', 0)
 	text(printable.NewWriter(table))
 	return table.Flush()
+}
+
+func encode(w io.Writer, v any) error {
+	encoder := json.NewEncoder(w)
+	encoder.SetEscapeHTML(false)
+	return encoder.Encode(control.WithLists(v))
 }
 
 // Line returns a text function for [Invocation.Print] that prints one formatted line.

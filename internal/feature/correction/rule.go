@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"trivet/internal/base/textutil"
@@ -49,16 +50,20 @@ func (s Service) unconfirmed(ctx context.Context, m *spam.Message, address strin
 	return []spam.Reason{{Name: mailtrace.ReasonUnconfirmed, Text: text}}, nil
 }
 
-// corrected is like [Service.CheckFor], and also applies an account's corrections to the mail that it forwards.
+// corrected is like [Service.CheckFor]. An alias or a group also passes on the senders whom its keeper has
+// rescued from Junk. The keeper's blocks do not count, since the mail is for others.
 func (s Service) corrected(ctx context.Context, m *spam.Message, to spam.Recipient) ([]spam.Reason, error) {
-	if to.Account == 0 && to.Address != "" {
-		found, err := s.Store.Resolve(ctx, to.Address)
-		if err != nil || len(found.Route) == 0 {
-			return nil, err
-		}
-		to.Account = found.Route[0].Account
+	if to.Account != 0 || to.Address == "" {
+		return s.CheckFor(ctx, m, to)
 	}
-	return s.CheckFor(ctx, m, to)
+
+	keepers, err := s.Store.Keepers(ctx, to.Address, 0)
+	if err != nil || len(keepers) == 0 {
+		return nil, err
+	}
+
+	reasons, err := s.CheckFor(ctx, m, spam.Recipient{Account: keepers[0].ID, Address: to.Address})
+	return slices.DeleteFunc(reasons, func(r spam.Reason) bool { return r.Name != spam.ReasonAllowed }), err
 }
 
 // ruleFor returns the rule of the narrowest scope that has one for a message, or the zero Rule. An

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"trivet/internal/feature/correction/state"
+	"trivet/internal/mail/held"
 	"trivet/internal/mail/recorded"
 	"trivet/spam"
 	"trivet/storage"
@@ -73,7 +74,7 @@ func (s Service) read(ctx context.Context, id int64) (*spam.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	return recorded.Read(header), nil
+	return recorded.Read(held.RestoreAuthor(header)), nil
 }
 
 // isLocal reports whether a user of this server has submitted m. The filter never sees such mail.

@@ -23,6 +23,9 @@ type Hold struct {
 	Spare bool `json:"spare" cbor:"3,keyasint,omitempty"`
 	// Wanted means that another recipient wants the message, so the limits must not refuse it. It is not stored.
 	Wanted bool `json:"-" cbor:"4,keyasint,omitempty"`
+	// Stored means that some mailbox gets the message, so the copy counts as spare if For has no room for
+	// it. The table has no column for it.
+	Stored bool `json:"-" cbor:"5,keyasint,omitempty"`
 }
 
 // Copy is a held message.

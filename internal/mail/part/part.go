@@ -63,7 +63,7 @@ var accountData = feature.Declare(
 		Views: []feature.View{
 			{Section: feature.Access, Remove: removeAccountShare},
 			{Section: feature.Rights, Kind: "shared-mailbox", List: listSharedWith, Remove: leaveSharedMailbox,
-				Leave: feature.Action(leaveSharedMailbox).AtDeparture},
+				Leave: handOverSharedMailbox},
 		},
 		Lock:    feature.Review,
 		Removal: feature.Undoable,

@@ -1,10 +1,12 @@
 package part
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
 	"trivet/internal/feature"
+	"trivet/internal/feature/reach"
 	"trivet/internal/mail"
 	"trivet/storage"
 	"trivet/storage/engine"
@@ -95,4 +97,25 @@ func leaveSharedMailbox(ctx context.Context, s *storage.Store, a storage.Account
 		return err
 	}
 	return errors.Join(s.ShareAccount(ctx, owner.ID, a.Address, ""), s.SetMailDelegate(ctx, owner.ID, a.ID, false))
+}
+
+// handOverSharedMailbox ends a leaver's access to an account. If the leaver was the last who could read it, as
+// for the mail of an earlier leaver, the successor gets those rights.
+func handOverSharedMailbox(ctx context.Context, d feature.Departure, item feature.Item) error {
+	owner, ownerErr := d.Store.AccountByAddress(ctx, item.Name)
+	grants, grantsErr := d.Store.AccountGrants(ctx, owner.ID)
+	shares, err := reach.ReadShares(ctx, d.Store)
+	if err := cmp.Or(ownerErr, grantsErr, err); err != nil {
+		return err
+	}
+
+	unread := owner.Disabled && len(shares[owner.Address]) == 0
+	for _, g := range grants {
+		if g.Identifier == d.Account.Address && unread && !d.NoAccess {
+			if err := d.Store.ShareAccount(ctx, owner.ID, d.Successor.Address, g.Rights); err != nil {
+				return err
+			}
+		}
+	}
+	return leaveSharedMailbox(ctx, d.Store, d.Account, item)
 }

@@ -4,6 +4,10 @@ package route
 
 import "slices"
 
+// KeeperLevel is the feature level from which a destination can fail alone, doubtful mail has a keeper's
+// return address, and keepers see held junk.
+const KeeperLevel = 17
+
 // Route lists the hosted addresses that a message passes, beginning with one that its sender wrote.
 type Route []Step
 
@@ -18,8 +22,25 @@ type Step struct {
 	// Wanted means that the address wants a message which is junk for another address that leaves.
 	Wanted bool `cbor:"7,keyasint,omitempty"`
 
-	Remote []string `cbor:"-"` // the addresses in other mail systems that it leads to
+	Kind     Kind     `cbor:"-"`
+	Remote   []string `cbor:"-"` // the addresses in other mail systems that it leads to
+	Closed   []string `cbor:"-"` // the groups that it would lead to, but which refuse the message
+	Behind   string   `cbor:"-"` // the account whose forward has led here, unless a group lies between
+	Disabled bool     `cbor:"-"` // nobody can log in to Account
 }
+
+// Kind says what a hosted address is. It is empty for one that gets no mail.
+type Kind string
+
+// The kinds of address.
+const (
+	Account  Kind = "account"
+	Alias    Kind = "alias"
+	Group    Kind = "group"
+	Spelling Kind = "spelling" // another name of the next address: a subaddress, or one in an alias domain
+	CatchAll Kind = "catch-all"
+	Request  Kind = "request" // a subaddress of a group that leads to its owner
+)
 
 // Passes reports whether the step leads to another address.
 func (s Step) Passes() bool { return len(s.Next) > 0 || s.Leaves }
@@ -43,7 +64,17 @@ func Join(routes ...Route) (joined Route) {
 
 // From returns the part of the route that begins at an address. It is empty if the route does not
 // pass that address.
-func (r Route) From(address string) (part Route) {
+func (r Route) From(address string) Route { return r.walk(address, func(Step) bool { return false }) }
+
+// Until returns the route without what lies only behind the steps for which last is true.
+func (r Route) Until(last func(Step) bool) Route {
+	if len(r) == 0 {
+		return nil
+	}
+	return r.walk(r[0].Address, last)
+}
+
+func (r Route) walk(address string, last func(Step) bool) (part Route) {
 	unvisited := make(map[string]Step, len(r))
 	for _, s := range r {
 		unvisited[s.Address] = s
@@ -52,7 +83,9 @@ func (r Route) From(address string) (part Route) {
 		if s, found := unvisited[queue[0]]; found {
 			delete(unvisited, s.Address)
 			part = append(part, s)
-			queue = append(queue, s.Next...)
+			if !last(s) {
+				queue = append(queue, s.Next...)
+			}
 		}
 	}
 	return part

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"trivet/internal/base/textutil"
-	"trivet/spf"
 	"trivet/storage"
 	"trivet/storage/message"
 	"trivet/storage/queue"
@@ -92,9 +91,30 @@ func (t *Transaction) prepareCopies(ctx context.Context, m *Message) (all []stor
 	}
 	if t.fromUser() {
 		all[0].Submission = &storage.Submission{Account: t.source.User.ID,
-			Recipients: int64(len(t.recipients)), Limit: t.service.cfg.Limits.Hourly}
+			Recipients: t.countedRecipients(m), Limit: t.service.cfg.Limits.Hourly}
 	}
 	return all, nil
+}
+
+// countedRecipients returns how much of a user's hourly limit a message takes. If the user's own forward or
+// rules send it to other servers, those addresses count in place of the user.
+func (t *Transaction) countedRecipients(m *Message) int64 {
+	user := t.source.User
+	own := map[string]bool{}
+	for _, c := range m.copies {
+		if len(c.external) == 0 || c.submission != nil {
+			continue
+		}
+
+		redirected := !c.forGroup && slices.Equal(c.redirectors, []int64{user.ID})
+		forwarders := c.route.Forwarders()
+		for _, to := range c.external {
+			if redirected || slices.Contains(forwarders[to.Address], user.Address) {
+				own[to.Address] = true
+			}
+		}
+	}
+	return int64(len(t.recipients) + max(0, len(own)-1))
 }
 
 // delivery signs one copy and prepares it for the store. Unless the copy is a notice, it first applies
@@ -120,18 +140,10 @@ func (t *Transaction) delivery(
 		return d, err
 	}
 
-	m.applyVerdicts(c, t.sender.Path)
+	t.applyVerdicts(m, c)
 
-	signatures, err := t.service.signer.signCopy(ctx, t.id, m, c)
-	if err != nil {
-		return d, Temporary(fmt.Errorf("sign the message: %w", err))
-	}
-
-	prefix := slices.Concat(t.traceFields(m.received, c), []byte(signatures), []byte(m.Spam.Field),
-		m.authentication().Field, c.addressee, c.fields)
-	d.Content, err = store.PrepareScanned(ctx, io.MultiReader(bytes.NewReader(prefix), c.content(m)),
-		cmp.Or(c.structure, m.structure).Below(prefix))
-	if err != nil {
+	var err error
+	if d.Content, err = t.content(ctx, m, c); err != nil {
 		return d, err
 	}
 
@@ -154,6 +166,24 @@ func (t *Transaction) delivery(
 	return d, nil
 }
 
+// content signs a copy, and prepares it below the fields that this server adds.
+func (t *Transaction) content(ctx context.Context, m *Message, c *messageCopy) (*storage.Content, error) {
+	store := t.service.cfg.Store
+	if c.returned != nil {
+		return store.PrepareScanned(ctx, bytes.NewReader(c.returned), nil)
+	}
+
+	signatures, err := t.service.signer.signCopy(ctx, t.id, m, c)
+	if err != nil {
+		return nil, Temporary(fmt.Errorf("sign the message: %w", err))
+	}
+
+	prefix := slices.Concat(t.traceFields(m.received, c), []byte(signatures), []byte(m.Spam.Field),
+		m.authentication().Field, c.addressee, c.fields)
+	return store.PrepareScanned(ctx, io.MultiReader(bytes.NewReader(prefix), c.content(m)),
+		cmp.Or(c.structure, m.structure).Below(prefix))
+}
+
 // automaticOutbound returns the envelope for a generated message, whose sender is null.
 func automaticOutbound(to []storage.OutboundRecipient) *storage.Outbound {
 	return &storage.Outbound{Recipients: to,
@@ -173,6 +203,10 @@ func (t *Transaction) outbound(m *Message, c *messageCopy) *storage.Outbound {
 		Return:     t.sender.Return,
 	}
 
+	if m.infected() {
+		o.Return = storage.ReturnHeaders
+	}
+
 	required, _ := message.FindHeader(m.header, "TLS-Required") // RFC 8689 section 5
 	o.TLSNo = strings.EqualFold(strings.TrimSpace(required), "No") && !o.RequireTLS
 
@@ -184,7 +218,7 @@ func (t *Transaction) outbound(m *Message, c *messageCopy) *storage.Outbound {
 }
 
 // overflow decides who gets the bounce if a copy expires while it waits for a full mailbox. The
-// owner of a group gets it for the members. An authenticated sender gets it for mailboxes that it
+// owner of a group gets it for the members. A proven sender gets it for mailboxes that it
 // addressed directly, and a user also for all mailboxes in the user's domain. The postmaster gets
 // the rest, so that no bounce goes to a forged address or shows an outsider who is behind an alias.
 func (t *Transaction) overflow(m *Message, c *messageCopy) *queue.Overflow {
@@ -194,7 +228,7 @@ func (t *Transaction) overflow(m *Message, c *messageCopy) *queue.Overflow {
 		for _, id := range c.accounts {
 			o.Notify[id] = 0
 		}
-	case c.key == "" && (t.fromUser() || m.authentication().SPF == spf.Pass):
+	case c.key == "" && t.standing(m) == provenSender:
 		for _, r := range t.recipients {
 			for _, a := range r.Target.Accounts {
 				colleague := t.fromUser() && textutil.DomainOf(a.Address) == textutil.DomainOf(t.source.User.Address)

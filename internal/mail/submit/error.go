@@ -28,6 +28,9 @@ func (e *Error) Status() string {
 	return fmt.Sprintf("%d.%d.%d", e.Enhanced[0], e.Enhanced[1], e.Enhanced[2])
 }
 
+// reply returns the refusal as a line of SMTP.
+func (e *Error) reply() string { return fmt.Sprintf("%d %s %s", e.Code, e.Status(), e.Text) }
+
 // Temporary reports whether a retry may succeed.
 func (e *Error) Temporary() bool { return e.Code < 500 }
 

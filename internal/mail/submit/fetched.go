@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"slices"
 
 	"trivet/internal/mail/envelope"
 	"trivet/storage"
@@ -93,10 +94,11 @@ func (t *Transaction) redirectFetched(
 }
 
 // replaceUnprovenAuthor puts the fetching account into the From of a fetched message's copy, unless
-// DMARC has passed or the copy already has its own header. It does nothing for other mail.
+// DMARC has passed or the copy already has another author. It does nothing for other mail.
 func (r *router) replaceUnprovenAuthor(c *messageCopy) (err error) {
-	if m := r.message; !r.fetchedBy.IsNull() && c.header == nil && m.provenDomain() == "" {
-		c.header = HeaderVia(m.header, "", r.fetchedBy.Unquoted())
+	c.fetched = !r.fetchedBy.IsNull()
+	if m := r.message; c.fetched && !c.rewritten && m.provenDomain() == "" {
+		c.header = HeaderVia(slices.Concat(r.missingFields(m.header), m.header), "", r.fetchedBy.Unquoted())
 		c.signers = []string{r.fetchedBy.Domain}
 		c.structure, err = m.scan(c.header)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"trivet/internal/mail/held"
 	"trivet/spam"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -22,7 +23,7 @@ func (s *Service) removeForgedFields(ctx context.Context, header []byte) (_ []by
 
 	header = message.WithoutFields(header, func(f message.Field) bool {
 		if !f.Is("Authentication-Results") {
-			return f.Is(spam.FieldStatus) || f.Is("X-Spam-Flag")
+			return f.Is(spam.FieldStatus) || f.Is("X-Spam-Flag") || f.Is(held.OriginalField)
 		}
 
 		// The other nodes have names within the hosted domains.

@@ -3,9 +3,11 @@ package submit
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/mail/envelope"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -64,36 +66,61 @@ func (r *router) forwards(ctx context.Context, recipients []Recipient) (all []me
 			continue
 		}
 
-		c, err := r.forward(ctx, to)
+		targets := slices.DeleteFunc(slices.Clone(to.Target.Remote), func(address string) bool { return served[address] })
+		copies, err := r.forward(ctx, to, targets)
 		if err != nil {
 			return nil, err
 		}
 
-		c.external = slices.DeleteFunc(c.external, func(r storage.OutboundRecipient) bool { return served[r.Address] })
-		for _, address := range to.Target.Remote {
-			served[address] = true
+		for _, address := range targets {
+			served[address] = copies[0].refusal == nil
 		}
-		all = append(all, c)
+		all = append(all, copies...)
 	}
 	return all, nil
 }
 
-// forward returns the copy for a recipient whose mail is forwarded to external addresses.
-func (r *router) forward(ctx context.Context, to Recipient) (messageCopy, error) {
-	address := to.Path.String()
-	if r.message.wasForwardedFor(address) {
-		return messageCopy{}, errLoop
+// forward returns the copies for the external addresses that a recipient leads to: one for each account or
+// alias that passes the message on, because each has its own keeper.
+func (r *router) forward(ctx context.Context, to Recipient, targets []string) ([]messageCopy, error) {
+	sender, err := r.rewrittenSender(ctx, to.domain)
+	if err != nil {
+		return nil, err
 	}
 
-	sender, err := r.rewrittenSender(ctx, to.domain)
-	return messageCopy{
-		key:      "forward " + address,
-		sender:   sender,
-		fields:   []byte(deliveredTo + ": " + address + crlf),
-		sealer:   to.domain,
-		external: queueEntries(to.Target.Remote, 0),
-	}, err
+	byForwarder := map[string][]string{}
+	forwarders := to.Target.Route.Forwarders()
+	for _, target := range targets {
+		forwarder := cmp.Or(forwarders[target]...)
+		byForwarder[forwarder] = append(byForwarder[forwarder], target)
+	}
+
+	var copies []messageCopy
+	address := envelope.Path{Local: to.Path.Local, Domain: to.domain}.String()
+	for n, forwarder := range slices.Sorted(maps.Keys(byForwarder)) {
+		c := messageCopy{key: "forward " + to.Path.String() + strings.Repeat("+", n), by: address, sender: sender,
+			sealer: to.domain, external: withOriginal(queueEntries(byForwarder[forwarder], 0), address)}
+		if r.message.wasForwardedFor(address) {
+			c = c.refused(errLoop)
+		}
+		copies = append(copies, c)
+	}
+	return r.passOn(ctx, copies...)
 }
+
+// withOriginal makes reports call some queue entries by the address that the sender wrote.
+func withOriginal(entries []storage.OutboundRecipient, written string) []storage.OutboundRecipient {
+	original := "rfc822;" + xtextEscapes.Replace(written)
+	if strings.Contains(written, "@") && textutil.IsASCII(written) && len(original) <= storage.MaxOriginal {
+		for i := range entries {
+			entries[i].Original = original
+		}
+	}
+	return entries
+}
+
+// xtextEscapes encodes an address in ASCII (RFC 3461 section 4).
+var xtextEscapes = strings.NewReplacer("+", "+2B", "=", "+3D", " ", "+20")
 
 // toPrimary returns the unchanged copy for the recipients for which this server is a backup MX.
 func (r *router) toPrimary(recipients []Recipient) messageCopy {

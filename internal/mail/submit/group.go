@@ -1,7 +1,6 @@
 package submit
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,91 +8,39 @@ import (
 
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/envelope"
-	"trivet/spf/dmarc"
 	"trivet/storage"
-	"trivet/storage/directory"
-	"trivet/storage/message"
 )
 
-var errNotGroupSender = refuse(550, 7, 2, "You may not send to this group")
-
-// expandGroup returns the copies for the members of a group. Their bounces go to the group's owner. It
-// returns a refusal if the message has come through the group before, the sender may not write to it,
-// or it is empty.
-func (r *router) expandGroup(ctx context.Context, g storage.Group) ([]messageCopy, error) {
-	if r.message.wasForwardedFor(g.Address) {
-		return nil, errLoop
-	}
-
-	allowed, err := r.maySendTo(ctx, g)
-	if err != nil {
-		return nil, err
-	}
-	if !allowed {
-		return nil, errNotGroupSender
-	}
-
+// groupCopies returns the copies for the members of a group. Their bounces go to the group's owner. Direct
+// members elsewhere get a personal unsubscribe link; addresses to which a member's mail is forwarded do not.
+func (r *router) groupCopies(ctx context.Context, g storage.Group) ([]messageCopy, error) {
 	owner, ok := envelope.ParseAddress(envelope.Quote(g.Owner))
 	if !ok {
 		return nil, Temporary(fmt.Errorf("the owner %q of the group %s is not a valid address; "+
 			"change it with 'trivet group set --owner'", g.Owner, g.Address))
 	}
+	if r.from.IsNull() {
+		owner = envelope.Path{} // a bounce must never cause another bounce
+	}
 
 	domain := textutil.DomainOf(g.Address)
-	c := messageCopy{key: "group " + g.Address, sender: owner, fields: listFields(g, true),
-		signers: slices.Compact(append(r.message.authorDomains(), domain)), sealer: domain,
-		forGroup: true}
-	if r.from.IsNull() {
-		c.sender = envelope.Path{} // a bounce must never cause another bounce
-	}
+	c := messageCopy{key: "group " + g.Address, by: g.Address, byName: g.Name, sender: owner, sealer: domain,
+		signers: slices.Compact(append(r.message.authorDomains(), domain)), forGroup: true}
 
-	if len(g.Accounts)+len(g.Remote) == 0 {
-		return nil, errNoUser
-	}
-	return r.memberCopies(ctx, g, c)
-}
-
-// memberCopies divides the members of a group among up to three variants of base. Local accounts
-// get the message unchanged. External addresses get it with the group in From if DMARC would
-// otherwise make their servers refuse it. Among those, direct members get a personal unsubscribe
-// link; addresses to which a member's mail is forwarded do not.
-func (r *router) memberCopies(
-	ctx context.Context, g storage.Group, base messageCopy,
-) ([]messageCopy, error) {
-	local := base
-	local.accounts = accountIDs(g.Accounts)
-	local.missing = g.Missing
-
-	external := base
-	external.key = base.key + " elsewhere"
-	external.external = queueEntries(g.Remote, 0)
-
-	subscribed := base
+	subscribed := c
 	if links := r.service.cfg.UnsubscribeLinks; links != nil && links() {
-		external.external = queueEntries(without(g.Remote, g.Subscribed), 0)
-		subscribed.key = base.key + " subscribed"
+		g.Remote = without(g.Remote, g.Subscribed)
+		subscribed.key += " subscribed"
+		subscribed.fields = listFields(g, false)
 		subscribed.external = queueEntries(g.Subscribed, 0)
 		subscribed.subscribed = true
-		subscribed.fields = listFields(g, false)
 	}
 
-	rewrite := false
-	if len(g.Remote) > 0 {
-		var err error
-		if rewrite, err = r.mustRewriteFrom(ctx); err != nil {
-			return nil, Temporary(err)
-		}
-	}
-
-	if rewrite {
-		if err := r.message.rewriteFrom(g, &external, &subscribed); err != nil {
-			return nil, Temporary(err)
-		}
-	} else { // one copy serves both
-		local.external = external.external
-		external.external = nil
-	}
-	return withoutEmpty([]messageCopy{local, external, subscribed}), nil
+	c.fields = listFields(g, true)
+	c.accounts = accountIDs(g.Accounts)
+	c.external = queueEntries(g.Remote, 0)
+	c.missing = g.Missing
+	return r.passOn(ctx, c, subscribed)
 }
 
 // without returns the elements of all that are not in the sorted list exclude.
@@ -102,78 +49,6 @@ func without(all, exclude []string) []string {
 		_, found := slices.BinarySearch(exclude, address)
 		return found
 	})
-}
-
-// maySendTo reports whether a group accepts the message. For a user, the account decides. Otherwise
-// the envelope sender and every author must be allowed, which is only as reliable as SPF, DKIM and
-// DMARC make it.
-func (r *router) maySendTo(ctx context.Context, g storage.Group) (bool, error) {
-	switch a := r.message.authentication(); {
-	case g.Senders == storage.SendersAnyone:
-		return true, nil
-	case r.user.ID != 0:
-		return r.userMaySendTo(ctx, g)
-	case a.DMARC.Result == dmarc.Fail && !a.Monitor:
-		return false, nil
-	case !r.fetchedBy.IsNull() && a.DMARC.Result != dmarc.Pass: // without SPF, a forgery does not fail
-		return false, nil
-	}
-
-	addresses := []string{r.from.String()}
-	for f := range message.Fields(r.message.header) {
-		if f.Is("From") {
-			authors, ok := parseAddressList(f.Value())
-			if !ok {
-				return false, nil
-			}
-			addresses = append(addresses, authors...)
-		}
-	}
-
-	if len(addresses) == 1 { // no author
-		return false, nil
-	}
-
-	for _, address := range addresses {
-		if allowed, err := r.addressMaySendTo(ctx, g, address); err != nil || !allowed {
-			return false, err
-		}
-	}
-	return true, nil
-}
-
-// userMaySendTo reports whether a group accepts the user, or the account for which the user sends.
-func (r *router) userMaySendTo(ctx context.Context, g storage.Group) (bool, error) {
-	sender, err := r.service.sendAs(r.user).Account(ctx, r.user.ID, r.from.String())
-	if err != nil {
-		return false, err
-	}
-
-	account := cmp.Or(sender, r.user.ID)
-	if g.Senders == storage.SendersDomain ||
-		g.Senders == storage.SendersMembers && slices.Contains(accountIDs(g.Accounts), account) {
-		return true, nil
-	}
-	return r.service.sendAs(User{ID: account}).Allows(ctx, account, g.Listed...)
-}
-
-// addressMaySendTo reports whether a sender who has not logged in is an external member or listed
-// sender of a group. A local address counts only after a login.
-func (r *router) addressMaySendTo(
-	ctx context.Context, g storage.Group, address string,
-) (bool, error) {
-	address, err := directory.CanonicalRecipient(address)
-	if err != nil {
-		return false, nil
-	}
-
-	to, err := r.store.Resolve(ctx, envelope.Quote(address))
-	if err != nil || to.Local {
-		return false, err
-	}
-
-	return slices.Contains(g.Listed, address) ||
-		g.Senders == storage.SendersMembers && slices.Contains(g.Remote, address), nil
 }
 
 // listFields returns the fields of RFC 2369 and RFC 2919 for a group. List-Unsubscribe is left out
@@ -186,7 +61,6 @@ func listFields(g storage.Group, withUnsubscribe bool) []byte {
 	}
 
 	var b strings.Builder
-	b.WriteString(deliveredTo + ": " + g.Address + "\r\n")
 	b.WriteString("List-Id: " + name + "<" + listLabel(local) + "." + domain + ">\r\n")
 	b.WriteString("List-Post: <mailto:" + mailtoEscape(g.Address) + ">\r\n")
 	b.WriteString("List-Owner: <mailto:" + mailtoEscape(g.Owner) + ">\r\n")

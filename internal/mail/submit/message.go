@@ -36,7 +36,8 @@ type Message struct {
 	received   time.Time
 
 	// Set by Route.
-	authorDomain string // for a user's message, the domain of From, which signs it
+	authorDomain string   // for a user's message, the domain of From, which signs it
+	recorded     standing // of the sender of a delivered message that is redirected; otherwise 0
 	structure    *message.Message
 	copies       []messageCopy
 	routes       []route.Route // of the recipients, and of the targets of redirects

@@ -2,7 +2,6 @@ package submit
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"trivet/internal/mail/envelope"
@@ -18,9 +17,10 @@ type Recipient struct {
 	// Target holds the resolved address. AddRecipient sets it, even if it refuses the recipient.
 	Target storage.Recipient
 
-	domain    string // of Path, or the domain that was chosen for a bare <postmaster>
-	toPrimary bool   // this server is a backup MX, and passes the message to the primary
-	toShared  bool   // the message goes to the server that shares the domain
+	domain       string // of Path, or the domain that was chosen for a bare <postmaster>
+	toPrimary    bool   // this server is a backup MX, and passes the message to the primary
+	toShared     bool   // the message goes to the server that shares the domain
+	isReturnPath bool   // Path is an envelope sender that this server has made
 }
 
 // ParseNotify parses NEVER, or a list of SUCCESS, FAILURE and DELAY.
@@ -69,15 +69,9 @@ func (t *Transaction) resolve(ctx context.Context, r *Recipient) error {
 		return t.acceptExternal(ctx, r)
 	}
 
-	// Rewritten senders come first, so that a catch-all does not get their bounces.
-	original, err := t.service.srs.Restore(ctx, r.Path.Local)
-	switch {
-	case err == nil:
-		return t.acceptSRSBounce(ctx, r, original)
-	case errors.Is(err, envelope.ErrExpired):
-		return errNoUser
-	case !errors.Is(err, envelope.ErrNotRewritten) && !errors.Is(err, envelope.ErrNoKey):
-		return Temporary(err)
+	// Return paths come first, so that a catch-all does not get their bounces.
+	if err := t.acceptReturnPath(ctx, r); err != nil || r.isReturnPath {
+		return err
 	}
 
 	switch err := t.service.lookup(ctx, r); {
@@ -87,12 +81,29 @@ func (t *Transaction) resolve(ctx context.Context, r *Recipient) error {
 		return t.acceptShared(ctx, r)
 	case !r.Target.Local:
 		return t.acceptExternal(ctx, r)
-	case !r.Target.Known():
-		return errNoUser
-	case r.Target.Full(t.sender.Size):
-		return errOverQuota
+	}
+
+	left, refusals, err := t.router(nil).admit(ctx, r.Target)
+	if err != nil {
+		return err
+	}
+	if refused := refusalOf(left, refusals, t.sender.Size); refused != nil {
+		return refused
 	}
 	return nil
+}
+
+// refusalOf returns why no destination of a hosted address takes a message of some size, or nil.
+func refusalOf(left storage.Recipient, refusals []refusal, size int64) *Error {
+	switch {
+	case left.Full(size):
+		return errOverQuota
+	case left.Known():
+		return nil
+	case len(refusals) > 0:
+		return refusals[0].Error
+	}
+	return errNoUser
 }
 
 // acceptExternal decides on a recipient in a domain that is not hosted here. A user may write to any.
@@ -113,23 +124,6 @@ func (t *Transaction) acceptExternal(ctx context.Context, r *Recipient) error {
 	}
 
 	r.toPrimary = true
-	return nil
-}
-
-// acceptSRSBounce accepts a bounce to a rewritten sender, and routes it to the original sender.
-func (t *Transaction) acceptSRSBounce(
-	ctx context.Context, r *Recipient, original envelope.Path,
-) error {
-	if !t.sender.Path.IsNull() {
-		return errNoUser
-	}
-
-	// An error must not refuse the bounce permanently.
-	if to, err := t.service.cfg.Store.Resolve(ctx, "postmaster@"+r.domain); err == nil && !to.Local && to.Shared == "" {
-		return errNoUser
-	}
-
-	r.Target = storage.Recipient{Local: true, Remote: []string{original.String()}}
 	return nil
 }
 

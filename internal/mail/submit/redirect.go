@@ -1,13 +1,14 @@
 package submit
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/envelope"
+	"trivet/internal/mail/route"
 	"trivet/internal/mail/sieve"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
@@ -98,6 +99,9 @@ func (f *filterRun) addRedirect(
 		}
 
 		c.redirectors = append(slices.Clip(from.redirectors), account)
+		if written, _ := f.addresses(from, account); !c.forGroup && f.user.ID == 0 {
+			c.external = withOriginal(c.external, cmp.Or(written...))
+		}
 		c.scripted = byScript
 		c.viaGroup = from.forGroup || from.viaGroup
 		m.copies = append(m.copies, c)
@@ -123,77 +127,80 @@ func (r *router) redirect(
 		return nil, err
 	}
 
+	if written, err := directory.WrittenRecipient(target); err == nil {
+		target = written // a rule stores the address as it was typed
+	}
+
+	to, err := r.store.Resolve(ctx, target)
+	switch {
+	case err != nil:
+		return nil, err
+	case !to.Local:
+		to.Remote = []string{target}
+	case !to.Known():
+		to.Missing = []string{target}
+	}
+
+	to, refusals, err := r.admit(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+
+	copies, err := r.redirectedCopies(ctx, account, target, to, n)
+	if err != nil {
+		return nil, err
+	}
+	if len(copies) > 0 {
+		r.message.routes = append(r.message.routes, to.Route)
+	}
+
+	notices, err := r.refusalNotices(ctx, account, refusals)
+	return append(notices, copies...), err
+}
+
+// redirectedCopies returns the copies for the destinations of an account's nth redirect.
+func (r *router) redirectedCopies(
+	ctx context.Context, account storage.Account, target string, to storage.Recipient, n int,
+) ([]messageCopy, error) {
 	domain := textutil.DomainOf(account.Address)
 	sender, err := r.rewrittenSender(ctx, domain)
 	if err != nil {
 		return nil, err
 	}
 
-	if written, err := directory.WrittenRecipient(target); err == nil {
-		target = written // a rule stores the address as it was typed
-	}
-
-	to, err := r.store.Resolve(ctx, target)
-	if err != nil {
-		return nil, err
-	}
-
-	c := messageCopy{
-		key:    "filter " + account.Address + strings.Repeat("+", n),
-		sender: sender,
-		fields: []byte(deliveredTo + ": " + account.Address + crlf),
-		sealer: domain,
-		target: target,
-	}
-
-	if !to.Local {
-		to.Remote = []string{target}
-	} else {
-		c.missing = to.Missing
-		if !to.Known() {
-			c.missing = []string{target}
-		}
-	}
-
-	c.accounts = slices.DeleteFunc(accountIDs(to.Accounts), func(id int64) bool {
-		return id == accountID
+	forGroups, groupsErr := r.toGroups(ctx, []Recipient{{Target: to}})
+	copies, err := r.passOn(ctx, messageCopy{
+		key:      "filter " + account.Address + strings.Repeat("+", n),
+		by:       account.Address,
+		sender:   sender,
+		sealer:   domain,
+		target:   target,
+		accounts: slices.DeleteFunc(accountIDs(to.Accounts), func(id int64) bool { return id == account.ID }),
+		external: queueEntries(to.Remote, 0),
+		missing:  to.Missing,
 	})
 
-	c.external = queueEntries(to.Remote, 0)
-	copies, err := r.redirectToGroups(ctx, account, to.Groups)
-	copies = withoutEmpty(append(copies, c))
+	copies = append(forGroups, copies...)
 	for i := range copies {
 		copies[i].written = []string{target}
 		copies[i].route = to.Route
 	}
-
-	if slices.ContainsFunc(copies, func(c messageCopy) bool { return c.notice == nil }) {
-		r.message.routes = append(r.message.routes, to.Route)
-	}
-	return copies, err
+	return copies, cmp.Or(groupsErr, err)
 }
 
-// redirectToGroups returns the copies for groups that a rule redirects to. If a group refuses the
-// sender, the other recipients still get the message, and the owner of the rule gets a notice. A
-// message that came from the group itself is skipped without a notice.
-func (r *router) redirectToGroups(
-	ctx context.Context, owner storage.Account, groups []storage.Group,
-) (all []messageCopy, _ error) {
-	for _, g := range groups {
-		copies, err := r.expandGroup(ctx, g)
-		refusal, refused := errors.AsType[*Error](err)
-		switch {
-		case err == nil:
-			all = append(all, copies...)
-		case !refused || refusal.Temporary():
-			return nil, err
-		case refusal != errLoop:
-			notice, err := r.refusalNotice(ctx, owner, g.Address, refusal)
-			if err != nil {
-				return nil, Temporary(err)
-			}
-			all = append(all, notice)
+// refusalNotices tells the owner of a rule of the groups that refuse its redirect. There is no notice for a
+// message that came from the group itself, or for a colleague's forward: that colleague keeps the message.
+func (r *router) refusalNotices(ctx context.Context, owner storage.Account, refusals []refusal) (all []messageCopy, _ error) {
+	for _, refused := range refusals {
+		if refused.Error == errLoop || refused.from.Kind == route.Account || refused.from.Behind != "" {
+			continue
 		}
+
+		notice, err := r.refusalNotice(ctx, owner, refused.group, refused.Error)
+		if err != nil {
+			return nil, Temporary(err)
+		}
+		all = append(all, notice)
 	}
 	return all, nil
 }
@@ -207,6 +214,7 @@ func (t *Transaction) routeRedirect(ctx context.Context, m *Message) (err error)
 	}
 
 	t.sender.Path = returnPath(m.header)
+	m.recorded = recordedStanding(m.header)
 	m.header = message.WithoutFields(m.header, func(f message.Field) bool { return f.Is("Return-Path") })
 	if m.structure, err = m.scan(m.header); err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/base/lazyregexp"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/sieve"
@@ -16,15 +15,12 @@ import (
 	"trivet/storage/message"
 )
 
-// failedAuthentication matches Authentication-Results that show a forged sender.
-var failedAuthentication = lazyregexp.New(`\b(spf=(soft)?|dmarc=)fail\b`)
-
 // Reject sends a bounce (RFC 3464) which says that r.Sender has rejected the delivered message with
 // the given header. It ignores r.To and r.Message. Like an automatic reply, the bounce never goes to
 // a mailing list, a program or a forged sender; for those Reject returns an error.
 func (s *Service) Reject(ctx context.Context, r Request, header []byte, reason string) error {
 	to := returnPath(header)
-	if !mayBounce(to, header) {
+	if !mayBounce(to, recordedStanding(header), header) {
 		return refuse(550, 7, 1, "No bounce is sent for an automatic message or to a forged sender")
 	}
 
@@ -41,11 +37,9 @@ func (s *Service) Reject(ctx context.Context, r Request, header []byte, reason s
 }
 
 // mayBounce reports whether a rejected message may be returned to the sender to: not to the null
-// sender, a program or a mailing list, nor if the header shows that SPF or DMARC has failed.
-func mayBounce(to envelope.Path, header []byte) bool {
-	return !to.IsNull() && !isAutomatedSender(to.Local) && !summarize(header).automatic &&
-		!slices.ContainsFunc(message.AllHeaders(header, "Authentication-Results"),
-			failedAuthentication.MatchString)
+// sender, a program, a mailing list or a forged address.
+func mayBounce(to envelope.Path, s standing, header []byte) bool {
+	return !to.IsNull() && s != forgedSender && !isAutomatedSender(to.Local) && !summarize(header).automatic
 }
 
 // rejectedRecipient is a recipient that has rejected a message.
@@ -82,6 +76,9 @@ func (s *Service) bounce(to envelope.Path, header []byte, recipients ...rejected
 // otherwise nil: SMTP has one reply for all recipients (RFC 5429 section 2.1.2).
 func (m *Message) rejection() (refusal *Error) {
 	for _, c := range m.copies {
+		if c.refusal != nil {
+			continue
+		}
 		if c.key != "" || c.leavesSystem() || len(c.missing) > 0 {
 			return nil
 		}
@@ -103,8 +100,7 @@ func (m *Message) rejection() (refusal *Error) {
 func (t *Transaction) addBounces(ctx context.Context, m *Message) error {
 	done := map[int64]bool{}
 	for _, r := range m.responses {
-		if r.Verb == sieve.Reject && !done[r.account] &&
-			mayBounce(t.sender.Path, slices.Concat(m.authentication().Field, m.header)) {
+		if r.Verb == sieve.Reject && !done[r.account] && mayBounce(t.sender.Path, t.standing(m), m.header) {
 			done[r.account] = true
 			if err := t.addBounce(ctx, m, r.account); err != nil {
 				return Temporary(err)

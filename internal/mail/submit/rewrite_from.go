@@ -9,7 +9,6 @@ import (
 
 	"trivet/spf/dkim"
 	"trivet/spf/dmarc"
-	"trivet/storage"
 	"trivet/storage/message"
 )
 
@@ -19,11 +18,15 @@ var listFieldNames = []string{
 	"Precedence",
 }
 
-// mustRewriteFrom reports whether other servers would refuse or quarantine a group's copy that keeps
-// the author in From: the author's domain enforces DMARC, and has no signature that is still valid
-// once the list fields are added.
-func (r *router) mustRewriteFrom(ctx context.Context) (bool, error) {
+// mustRewriteFrom reports whether other servers would refuse or quarantine a copy that keeps the author
+// in From: the author's domain enforces DMARC, and has no signature that stays valid. A forward vouches only
+// for an author who has passed here, and need not for its own domain, whose SPF passes.
+func (r *router) mustRewriteFrom(ctx context.Context, c *messageCopy) (bool, error) {
 	m := r.message
+	if d := m.authentication().DMARC; !c.forGroup {
+		return isEnforced(d) && d.Result == dmarc.Pass && !d.DKIMAligned && !strings.EqualFold(d.Domain, c.sealer), nil
+	}
+
 	resolver := r.service.cfg.Resolver
 	if a := m.Authentication; a != nil {
 		return isEnforced(a.DMARC) && !survivesListFields(m.header, a), nil
@@ -38,18 +41,6 @@ func (r *router) mustRewriteFrom(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	return isEnforced(dmarc.Evaluate(ctx, resolver, dmarc.Input{From: m.authorDomain})), nil
-}
-
-// rewriteFrom makes the group the author and the only signer of the copies.
-func (m *Message) rewriteFrom(g storage.Group, copies ...*messageCopy) error {
-	header := HeaderVia(m.header, g.Name, g.Address)
-	structure, err := m.scan(header)
-	for _, c := range copies {
-		c.header = header
-		c.structure = structure
-		c.signers = []string{c.sealer}
-	}
-	return err
 }
 
 func isEnforced(v dmarc.Verdict) bool {
@@ -67,14 +58,22 @@ func survivesListFields(header []byte, a *Authentication) bool {
 	h := dkim.ParseHeader(header)
 	return slices.ContainsFunc(h.All("DKIM-Signature"), func(f dkim.Field) bool {
 		signature, err := dkim.ParseSignature(f)
-		return err == nil && a.passedAligned(signature) && !oversignsListFields(signature, h)
+		return err == nil && a.passedAligned(signature) && !oversigns(signature, h, listFieldNames...)
 	})
 }
 
-// oversignsListFields reports whether a signature covers more instances of a list field than the
-// header has.
-func oversignsListFields(s *dkim.Signature, h dkim.Header) bool {
-	return slices.ContainsFunc(listFieldNames, func(name string) bool {
+// isOversigned reports whether adding a field to a header would break one of its signatures.
+func isOversigned(header []byte, name string) bool {
+	h := dkim.ParseHeader(header)
+	return slices.ContainsFunc(h.All("DKIM-Signature"), func(f dkim.Field) bool {
+		signature, err := dkim.ParseSignature(f)
+		return err == nil && oversigns(signature, h, name)
+	})
+}
+
+// oversigns reports whether a signature covers more instances of one of some fields than the header has.
+func oversigns(s *dkim.Signature, h dkim.Header, names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
 		signed := 0
 		for _, key := range s.HeaderKeys {
 			if strings.EqualFold(key, name) {

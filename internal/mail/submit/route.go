@@ -1,6 +1,7 @@
 package submit
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -17,18 +18,23 @@ import (
 // messageCopy is one form in which a message is stored and sent: the message itself, or the copy
 // for a forward, a rule or a group.
 type messageCopy struct {
-	key       string        // "kind address", unique in the transaction; empty: the message itself
-	sender    envelope.Path // the envelope sender
-	fields    []byte        // added above the header
-	addressee []byte        // the fields that name the only local recipient; filters get their own
-	signers   []string      // the domains that add a DKIM signature
-	sealer    string        // the domain that adds an ARC seal; empty: none
-	accounts  []int64
-	external  []storage.OutboundRecipient
-	missing   []string    // local targets that do not exist; the queue fails them and reports it
-	route     route.Route // by which its recipients were resolved
+	key        string        // "kind address", unique in the transaction; empty: the message itself
+	by, byName string        // the hosted address that passes it on, if any, and a group's name
+	sender     envelope.Path // the envelope sender
+	fields     []byte        // added above the header
+	addressee  []byte        // the fields that name the only local recipient; filters get their own
+	signers    []string      // the domains that add a DKIM signature
+	sealer     string        // the domain that adds an ARC seal; empty: none
+	accounts   []int64
+	external   []storage.OutboundRecipient
+	missing    []string    // local targets that do not exist; the queue fails them and reports it
+	route      route.Route // by which its recipients were resolved
 
 	forGroup    bool             // sender is the owner of a group
+	fetched     bool             // sender is the account that has fetched the message
+	rewritten   bool             // header has another author
+	refusal     *Error           // if not nil, the copy has failed, and is queued only to be reported
+	returned    []byte           // if not nil, the copy is this earlier message, which another server has returned
 	viaGroup    bool             // redirected from a group's copy
 	subscribed  bool             // each external recipient gets a personal unsubscribe link
 	header      []byte           // replaces the header of the message, unless nil
@@ -50,8 +56,17 @@ func (c *messageCopy) isEmpty() bool { return len(c.accounts)+len(c.external)+le
 // leavesSystem reports whether the copy goes to another mail system.
 func (c *messageCopy) leavesSystem() bool {
 	return slices.ContainsFunc(c.external, func(r storage.OutboundRecipient) bool {
-		return !r.Delivered && !r.Hold.Virus
+		return !r.Delivered && !r.Hold.Virus && r.Refusal == ""
 	})
+}
+
+// refused returns a copy for external recipients as one that has failed.
+func (c messageCopy) refused(refusal *Error) messageCopy {
+	c.refusal = refusal
+	for i := range c.external {
+		c.external[i].Refusal = refusal.reply()
+	}
+	return c
 }
 
 // missingRecipients returns the queue entries for c.missing. Their failure is reported to the owner
@@ -89,15 +104,17 @@ func accountIDs(accounts []storage.Account) (ids []int64) {
 type router struct {
 	service *Service
 	store   Store
-	message *Message
+	id      string        // of the transaction
+	message *Message      // nil while only the envelope is known
 	from    envelope.Path // the envelope sender
 	user    User          // zero: the message is from another server
 
 	fetchedBy envelope.Path // the account that has fetched the message; null: it was not fetched
+	anySender bool          // every group accepts the sender, as in a preview without one
 }
 
 func (t *Transaction) router(m *Message) *router {
-	return &router{service: t.service, store: t.service.cfg.Store, message: m, from: t.sender.Path,
+	return &router{service: t.service, store: t.service.cfg.Store, id: t.id, message: m, from: t.sender.Path,
 		user: t.source.User}
 }
 
@@ -116,31 +133,65 @@ func (t *Transaction) Route(ctx context.Context, m *Message) (err error) {
 		return err
 	}
 
-	original, err := t.original(ctx, m)
-	if err != nil {
+	if m.copies, err = t.copies(ctx, m); err != nil {
 		return err
 	}
-
-	router := t.router(m)
-	sorted := t.sortedRecipients()
-	forwards, err := router.forwards(ctx, sorted)
-	if err != nil {
-		return err
-	}
-	shared, err := router.toShared(sorted)
-	if err != nil {
-		return err
-	}
-
-	forGroups, err := router.groupCopies(ctx, sorted)
-	m.copies = withoutEmpty(slices.Concat([]messageCopy{original}, forwards,
-		[]messageCopy{router.toPrimary(sorted), shared}, forGroups))
 
 	joined := route.Join(m.routes...)
 	for i := range m.copies {
 		m.copies[i].route = joined
 	}
-	return err
+	return t.checkTaken(m.copies)
+}
+
+// copies returns the copies for the recipients. It takes what refuses the message out of their targets.
+func (t *Transaction) copies(ctx context.Context, m *Message) ([]messageCopy, error) {
+	r := t.router(m)
+	var failed []messageCopy
+	for i := range t.recipients {
+		copies, err := r.failures(ctx, &t.recipients[i])
+		if err != nil {
+			return nil, err
+		}
+		failed = append(failed, copies...)
+	}
+
+	sorted := t.sortedRecipients()
+	original, originalErr := t.original(ctx, m)
+	forwards, forwardsErr := r.forwards(ctx, sorted)
+	forGroups, groupsErr := r.toGroups(ctx, sorted)
+
+	all := slices.Concat([]messageCopy{original}, forwards, []messageCopy{r.toPrimary(sorted), r.toShared(sorted)}, forGroups, failed)
+	return withoutEmpty(all), cmp.Or(originalErr, forwardsErr, groupsErr)
+}
+
+// failures returns the copies for a recipient that are only reported, and takes them out of its target.
+func (r *router) failures(ctx context.Context, to *Recipient) ([]messageCopy, error) {
+	if to.isReturnPath {
+		return r.lateFailure(ctx, to)
+	}
+
+	left, refusals, err := r.admit(ctx, to.Target)
+	if err != nil || refusals == nil {
+		return nil, err
+	}
+
+	to.Target = left
+	return r.refusedCopies(*to, refusals), nil
+}
+
+// checkTaken returns the refusal of a message that no destination takes. Older nodes cannot report the
+// refusal of a single copy.
+func (t *Transaction) checkTaken(copies []messageCopy) error {
+	first := slices.IndexFunc(copies, func(c messageCopy) bool { return c.refusal != nil })
+	isTaken := func(c messageCopy) bool { return c.refusal == nil && len(c.accounts)+len(c.external) > 0 }
+	switch {
+	case len(copies) == 0:
+		return errNoUser
+	case first < 0, t.service.hasKeepers() && slices.ContainsFunc(copies, isTaken):
+		return nil
+	}
+	return copies[first].refusal
 }
 
 // original returns the copy that is the message itself, and notes the routes of all recipients.
@@ -173,11 +224,11 @@ func withoutEmpty(copies []messageCopy) []messageCopy {
 	return slices.DeleteFunc(copies, func(c messageCopy) bool { return c.isEmpty() })
 }
 
-// groupCopies returns the copies for the groups that the recipients lead to.
-func (r *router) groupCopies(ctx context.Context, recipients []Recipient) (all []messageCopy, _ error) {
+// toGroups returns the copies for the groups that the recipients lead to.
+func (r *router) toGroups(ctx context.Context, recipients []Recipient) (all []messageCopy, _ error) {
 	groups, written := groupsOf(recipients)
 	for _, g := range groups {
-		copies, err := r.expandGroup(ctx, g)
+		copies, err := r.groupCopies(ctx, g)
 		if err != nil {
 			return nil, err
 		}

@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/notice"
+	"trivet/internal/mail/route"
 	"trivet/internal/mail/sendas"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/spam"
@@ -41,6 +42,12 @@ type Store interface {
 	) (string, error)
 }
 
+// Directory is the part of [storage.Store] with which one destination can fail alone.
+type Directory interface {
+	ResolveAvoiding(ctx context.Context, address string, closed []string) (storage.Recipient, error)
+	Level() int
+}
+
 // Config configures a [Service]. Hostname, Store, Logger and Clock are required.
 type Config struct {
 	Hostname string // this server's name in header fields
@@ -51,6 +58,8 @@ type Config struct {
 	Limits   Limits
 	SpoolDir string // holds large messages temporarily; empty: the system's temporary directory
 
+	// Directory may be nil. One destination's refusal is then that of the whole message.
+	Directory Directory
 	// Scripts runs the recipients' rules and Sieve scripts. If it is nil, Store files the copies.
 	Scripts *scripts.Store
 	// Preferences gives the language of notices. If it is nil, they are in English.
@@ -119,6 +128,11 @@ func (s *Service) Ready(ctx context.Context) error {
 		return nil
 	}
 	return s.cfg.Healthy(ctx)
+}
+
+// hasKeepers reports whether all nodes have [route.KeeperLevel].
+func (s *Service) hasKeepers() bool {
+	return s.cfg.Directory != nil && s.cfg.Directory.Level() >= route.KeeperLevel
 }
 
 // sendAs returns the rule for the addresses that a user may send as.

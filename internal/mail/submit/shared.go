@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/spf"
 	"trivet/storage"
 	"trivet/storage/message"
 )
@@ -55,26 +54,23 @@ func hasRouting(address string) bool {
 	return strings.ContainsAny(address, "%!") || strings.Count(address, "@") > 1
 }
 
-// toShared returns the copy for the recipients on a server that shares their domain. It keeps its
-// sender, who gets a bounce only if SPF has passed.
-func (r *router) toShared(recipients []Recipient) (messageCopy, error) {
-	c := messageCopy{key: "shared", sender: r.from}
-	notify := storage.NotifyNever
-	if r.message.authentication().SPF == spf.Pass {
-		notify = 0
-	}
+const sharedKey = "shared"
+
+// toShared returns the copy for the recipients on a server that shares their domain. It keeps its sender.
+func (r *router) toShared(recipients []Recipient) messageCopy {
+	c := messageCopy{key: sharedKey, sender: r.from}
 	for _, to := range recipients {
 		if to.toShared {
-			c.external = append(c.external, storage.OutboundRecipient{Address: to.Path.String(), Notify: notify})
+			c.external = append(c.external, storage.OutboundRecipient{Address: to.Path.String()})
 		}
 	}
 	if c.isEmpty() {
-		return c, nil
+		return c
 	}
 
 	earlier := message.AllHeaders(r.message.header, passedOnField)
 	if len(earlier) >= maxHandOvers || len(c.external) == 1 && slices.Contains(earlier, c.external[0].Address) {
-		return c, errLoop
+		return c.refused(errLoop)
 	}
 
 	mark := "several recipients" // who must not learn of each other
@@ -82,5 +78,5 @@ func (r *router) toShared(recipients []Recipient) (messageCopy, error) {
 		mark = c.external[0].Address
 	}
 	c.fields = []byte(passedOnField + ": " + mark + crlf)
-	return c, nil
+	return c
 }

@@ -75,14 +75,16 @@ func spamRecipients(addresses map[int64]string, copies ...messageCopy) (out []sp
 			add(spam.Recipient{Account: account, Address: addresses[account]})
 		}
 
-		forwarders := c.forwarders()
-		for _, to := range c.external {
-			for _, address := range forwarders[to.Address] {
-				add(spam.Recipient{Address: address})
-			}
-			if forwarders[to.Address] == nil && c.target == "" { // the server itself relays it
-				add(spam.Recipient{})
-			}
+		if c.refusal != nil || len(c.external) == 0 {
+			continue
+		}
+
+		forwarders := Forwarders(c.route, c.external)
+		for _, r := range forwarders {
+			add(r)
+		}
+		if forwarders == nil && c.target == "" { // the server itself relays it
+			add(spam.Recipient{})
 		}
 	}
 	return out

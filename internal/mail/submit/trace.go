@@ -67,11 +67,9 @@ func (t *Transaction) trail(m *Message, c *messageCopy) *storage.Trail {
 		trail.Remote = t.source.IP.String()
 	}
 
-	if _, address, derived := strings.Cut(c.key, " "); derived {
-		trail.For = strings.TrimRight(address, "+") // the keys of a rule's further targets end so
-		if t.sender.Path != c.sender {
-			trail.Origin = t.sender.Path.String()
-		}
+	trail.For = c.by
+	if c.by != "" && t.sender.Path != c.sender {
+		trail.Origin = t.sender.Path.String()
 	}
 
 	if t.source.Gateway.IsValid() {

@@ -30,7 +30,7 @@ import (
 func (t *Transaction) sendAutoReplies(ctx context.Context, m *Message) {
 	a := m.authentication()
 	// A reply to a forged sender would reach somebody who never wrote.
-	if t.sender.Path.IsNull() || a.DMARC.Result == dmarc.Fail || a.SPF == spf.Fail || m.isForged(t.sender.Path) {
+	if t.sender.Path.IsNull() || a.DMARC.Result == dmarc.Fail || a.SPF == spf.Fail || t.standing(m) == forgedSender {
 		return
 	}
 

@@ -1,55 +1,21 @@
 package submit
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
-	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/held"
 	"trivet/internal/mail/route"
 	"trivet/spam"
-	"trivet/spf"
-	"trivet/spf/dmarc"
 	"trivet/storage"
 )
 
-// forwarders returns, for each external recipient of a copy, the hosted addresses that lead directly to it.
-func (c *messageCopy) forwarders() map[string][]string {
-	if len(c.external) == 0 {
-		return nil
-	}
-
-	all := map[string][]string{}
-	for _, step := range c.route {
-		for _, target := range step.Remote {
-			all[target] = append(all[target], step.Address)
-		}
-	}
-	return all
-}
-
-// verdict returns the verdict for an account, or else for an address that passes the message on. It is
-// zero if there is none, as for a user's message.
-func (m *Message) verdict(to spam.Recipient) spam.Verdict {
-	for i := range m.Spam.Verdicts {
-		if r := m.Spam.Verdicts[i].Recipient; r == to || to.Account != 0 && r.Account == to.Account {
-			return m.Spam.Verdicts[i]
-		}
-	}
-	return spam.Verdict{}
-}
+func (m *Message) verdict(to spam.Recipient) spam.Verdict { return Verdicts(m.Spam.Verdicts).of(to) }
 
 // isJunkFor reports whether the message is junk for an account.
 func (m *Message) isJunkFor(account int64) bool {
 	return m.authentication().Quarantine || m.verdict(spam.Recipient{Account: account}).Action != spam.Accept
-}
-
-// isWanted reports whether the message has no virus and any verdict accepts it.
-func (m *Message) isWanted() bool {
-	return !m.infected() && slices.ContainsFunc(m.Spam.Verdicts, func(v spam.Verdict) bool { return v.Action == spam.Accept })
 }
 
 // isWantedBy reports whether an account on a route wants the message, even if it only forwards it.
@@ -68,8 +34,7 @@ func (m *Message) probability(account int64) float64 {
 	return v.Probability
 }
 
-// infected reports whether the message has a virus, which all verdicts agree on.
-func (m *Message) infected() bool { return len(m.Spam.Verdicts) > 0 && m.Spam.Verdicts[0].Infected() }
+func (m *Message) infected() bool { return Verdicts(m.Spam.Verdicts).infected() }
 
 // judgeRedirected adds the verdicts for those whom only a redirected copy reaches. Somebody has accepted
 // the message, so it can at worst be junk for them.
@@ -90,47 +55,26 @@ func (m *Message) judgeRedirected(ctx context.Context, c *messageCopy) {
 	}
 }
 
-// applyVerdicts applies the verdicts to the external recipients of a copy, before it is signed and
-// stored. A recipient is held if the message has a virus, or if all addresses that forward to it hold
-// the message back as junk. Unless the copy is for a group, a forged sender gets no bounce.
-func (m *Message) applyVerdicts(c *messageCopy, sender envelope.Path) {
-	forwarders := c.forwarders()
-	holds := map[string]held.Hold{}
-
-	for i := range c.external {
-		to := &c.external[i]
-		if !c.forGroup && m.isForged(sender) { // the queue keeps what it can neither deliver nor return
-			to.Notify = storage.NotifyNever
-		}
-
-		by := forwarders[to.Address]
-		if !m.infected() && (by == nil || slices.ContainsFunc(by, m.passesOn)) {
-			continue
-		}
-
-		address := cmp.Or(cmp.Or(by...), to.Address)
-		if _, known := holds[address]; !known {
-			accounts, _ := c.route.From(address).Ends()
-			holds[address] = held.Hold{For: address, Virus: m.infected(), Spare: len(accounts) > 0, Wanted: m.isWanted()}
-		}
-		to.Hold = holds[address]
+// applyVerdicts decides for each external recipient of a copy whether it is held, and who gets the message
+// if it fails. It runs before the copy is signed.
+func (t *Transaction) applyVerdicts(m *Message, c *messageCopy) {
+	if len(c.external) == 0 {
+		return
 	}
-}
 
-// passesOn reports whether the verdict lets a hosted address send the message to other servers.
-func (m *Message) passesOn(address string) bool {
-	v := m.verdict(spam.Recipient{Address: address})
-	return v.Action == spam.Accept || !v.HoldJunk
-}
+	verdicts := Verdicts(m.Spam.Verdicts)
+	stored := slices.ContainsFunc(m.copies, func(c messageCopy) bool { return len(c.accounts) > 0 })
+	verdicts.Hold(c.external, c.route, stored)
 
-// isForged reports whether a bounce to the envelope sender would likely reach somebody who never wrote.
-func (m *Message) isForged(sender envelope.Path) bool {
-	a := m.authentication()
-	ofAuthor := strings.HasSuffix("."+strings.ToLower(sender.Domain), "."+a.DMARC.Organization)
-	if a.SPF == spf.Pass || a.DMARC.Result == dmarc.Pass && ofAuthor {
-		return false
+	if c.rewritten && slices.ContainsFunc(c.external, func(r storage.OutboundRecipient) bool { return r.Hold.For != "" }) {
+		c.fields = slices.Concat(c.fields, held.SaveAuthor(m.header))
 	}
-	return a.SPF == spf.Fail || a.SPF == spf.SoftFail || a.DMARC.Result == dmarc.Fail
+
+	if !t.senderHears(m, c) {
+		for i := range c.external {
+			c.external[i].Notify = storage.NotifyNever
+		}
+	}
 }
 
 // addRoute gives a delivery the route of the message, with the verdicts of the addresses that only pass

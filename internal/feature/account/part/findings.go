@@ -10,6 +10,7 @@ import (
 
 	"trivet/imap"
 	"trivet/internal/feature"
+	"trivet/internal/feature/reach"
 	"trivet/node/health"
 	"trivet/storage"
 	"trivet/storage/engine"
@@ -29,6 +30,7 @@ func (p Accounts) checks() []feature.Check {
 		{Topic: health.Account, Run: check("sending-limit", p.limitedSenders)},
 		{Topic: health.Account, Run: check("database-ownerless", p.ownerlessDatabases)},
 		{Topic: health.Account, Run: check("member-missing", p.missingMembers), Slow: true},
+		{Topic: health.Account, Run: check("mail-unread", p.unreadAddresses), Slow: true},
 		{Topic: health.Setup, Run: check("capability-unknown", p.unknownCapabilities), Slow: true},
 	}
 }
@@ -89,6 +91,10 @@ func (p Accounts) unknownCapabilities(ctx context.Context) (names []string, _ er
 
 	slices.Sort(names)
 	return slices.Compact(names), err
+}
+
+func (p Accounts) unreadAddresses(ctx context.Context) ([]string, error) {
+	return reach.Unread(ctx, p.Store)
 }
 
 func (p Accounts) missingMembers(ctx context.Context) (names []string, _ error) {

@@ -55,7 +55,7 @@ func (p Accounts) offboard(ctx context.Context, in OffboardRequest) (out Offboar
 func (p Accounts) newDeparture(ctx context.Context, a storage.Account, in OffboardRequest) (feature.Departure, error) {
 	op := "offboard " + a.Address
 	successor, err := p.Store.AccountByAddress(ctx, in.Successor)
-	d := feature.Departure{Store: p.Store, Account: a, Successor: successor}
+	d := feature.Departure{Store: p.Store, Account: a, Successor: successor, NoAccess: in.NoAccess}
 	switch {
 	case err != nil:
 		return d, err

@@ -2,9 +2,11 @@ package part
 
 import (
 	"cmp"
+	"context"
 	"embed"
 	"html/template"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,7 +14,9 @@ import (
 
 	"trivet/internal/base/sidebar"
 	"trivet/internal/feature"
+	"trivet/internal/feature/reach"
 	mailpart "trivet/internal/mail/part"
+	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/storage"
 	"trivet/storage/engine"
@@ -80,19 +84,28 @@ func (p ownPages) showAccess(w http.ResponseWriter, r *http.Request, v *web.Visi
 
 type forwardPage struct {
 	storage.Forward
-	Suspended string
-	Saved     bool
-	Problem   string
+	Suspended  string
+	Restricted []string // the groups behind the forward that refuse some senders
+	Others     []string // the aliases and groups whose mail is forwarded too
+	Saved      bool
+	Problem    string
 }
 
 func (p ownPages) showForward(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	f, forwardErr := mailpart.CurrentForward(r.Context(), p.Store, v.Account)
 	suspended, err := mailpart.SuspendedForward(r.Context(), p.Store, v.Account.ID)
-	if err := cmp.Or(forwardErr, err); err != nil {
+	to, resolveErr := p.Store.Resolve(r.Context(), v.Account.Address)
+	entries, entriesErr := entriesOf(r.Context(), p.Store, v.Account, feature.Addresses)
+	if err := cmp.Or(forwardErr, resolveErr, entriesErr, err); err != nil {
 		return err
 	}
 
-	page := forwardPage{Forward: f, Suspended: suspended, Saved: r.URL.Query().Has("done")}
+	page := forwardPage{Forward: f, Suspended: suspended, Restricted: reach.Restricted(to), Saved: r.URL.Query().Has("done")}
+	for _, e := range entries {
+		if !slices.Contains(page.Others, e.Name) {
+			page.Others = append(page.Others, e.Name)
+		}
+	}
 	return p.shell.Render(w, r, v, web.View{Title: "forward.title", Page: p.forward, Data: page})
 }
 
@@ -102,7 +115,7 @@ func (p ownPages) setForward(w http.ResponseWriter, r *http.Request, v *web.Visi
 
 	ctx := journal.WithActor(r.Context(), f.Address)
 	_, err := p.change(ctx, f.Address, func(View) error {
-		if err := p.checkLoop(ctx, f); err != nil {
+		if err := cmp.Or(p.checkTargets(ctx, f), p.checkLoop(ctx, f)); err != nil {
 			return err
 		}
 		return mailpart.SetForward(ctx, p.Store, f)
@@ -115,4 +128,14 @@ func (p ownPages) setForward(w http.ResponseWriter, r *http.Request, v *web.Visi
 	summary, more := v.Wrong(err)
 	page := forwardPage{Forward: f, Problem: summary + " " + more}
 	return p.shell.Render(w, r, v, web.View{Title: "forward.title", Page: p.forward, Data: page, Status: web.StatusOf(err), Refusal: err})
+}
+
+// checkTargets refuses a hosted target that takes no mail, such as a program's account.
+func (p Accounts) checkTargets(ctx context.Context, f storage.Forward) error {
+	for _, target := range f.Targets {
+		if to, err := p.Store.Resolve(ctx, target); err == nil && to.Local && !to.Known() {
+			return control.Invalid("forward "+f.Address, "%s takes no mail; choose another address", target)
+		}
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/held"
 	"trivet/storage/engine"
 )
 
@@ -39,6 +40,12 @@ func addMarks(t *engine.Tx, account int64, messages []int64, m Mark) error {
 	if t.Level < level || len(messages) == 0 {
 		return nil
 	}
+	if m.Cause == NotJunk {
+		if err := engine.Emit(t, held.Rescued{Account: account, Messages: messages}); err != nil {
+			return err
+		}
+	}
+
 	t.Changes(changed)
 	for _, id := range messages[max(0, len(messages)-MaxMarks):] {
 		_, err := t.DB.Exec("INSERT OR REPLACE INTO spam_mark VALUES (?, ?, ?, ?, ?, ?, ?)",

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"trivet/internal/base/textutil"
+	"trivet/internal/feature/reach"
 	"trivet/internal/mail/held"
 	"trivet/node/health"
 	"trivet/web"
@@ -35,7 +36,7 @@ func (h heldMail) findings(ctx context.Context) (all []health.Finding) {
 	return append(all, waiting(copies)...)
 }
 
-// waiting tells of the held copies that no mailbox has. It warns when an address has used half its room.
+// waiting tells of the held copies that were delivered to no mailbox. It warns when an address has used half its room.
 func waiting(copies []held.Copy) []health.Finding {
 	copies = slices.DeleteFunc(copies, func(c held.Copy) bool { return c.Spare })
 	if len(copies) == 0 {
@@ -58,26 +59,11 @@ func waiting(copies []held.Copy) []health.Finding {
 // passesMailOn reports whether a forward, an alias, a group or a catch-all leads to another server.
 func (h heldMail) passesMailOn(ctx context.Context) (bool, error) {
 	domains, domainsErr := h.store.Domains(ctx)
-	forwards, forwardsErr := h.store.Forwards(ctx)
-	aliases, aliasesErr := h.store.Aliases(ctx)
-	groups, groupsErr := h.store.Groups(ctx)
+	links, err := reach.Links(ctx, h.store)
 
-	var targets []string
 	hosted := map[string]bool{}
 	for _, d := range domains {
 		hosted[d.Name] = true
-		targets = append(targets, d.CatchAll)
 	}
-	for _, f := range forwards {
-		targets = append(targets, f.Targets...)
-	}
-	for _, a := range aliases {
-		targets = append(targets, a.Targets...)
-	}
-	for _, g := range groups {
-		targets = append(targets, g.Members...)
-	}
-
-	external := func(address string) bool { return address != "" && !hosted[textutil.DomainOf(address)] }
-	return slices.ContainsFunc(targets, external), cmp.Or(domainsErr, forwardsErr, aliasesErr, groupsErr)
+	return slices.ContainsFunc(links, func(l reach.Link) bool { return !hosted[textutil.DomainOf(l.Target)] }), cmp.Or(domainsErr, err)
 }

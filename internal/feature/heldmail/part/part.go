@@ -1,4 +1,4 @@
-// Package part declares the mail that the spam verdict holds back: its operations and doctor's advice.
+// Package part declares the mail that the spam verdict holds back: its operations, its readers and doctor's advice.
 package part
 
 import (
@@ -37,14 +37,21 @@ var (
 		Summary: "Delete held messages; their senders are not told"}
 )
 
+// Notifier mails notices that link to pages.
+type Notifier interface {
+	Notify(ctx context.Context, occasion, to, subject, text string) error
+	PageURL(path string) (string, error)
+}
+
 type heldMail struct {
 	store    *storage.Store
 	settings func(context.Context) (sender.Settings, error)
+	notifier Notifier
 }
 
 // Feature declares held mail. Its page is among those of the administration.
-func Feature(store *storage.Store, settings func(context.Context) (sender.Settings, error)) feature.Part {
-	h := heldMail{store, settings}
+func Feature(store *storage.Store, settings func(context.Context) (sender.Settings, error), notifier Notifier) feature.Part {
+	h := heldMail{store, settings, notifier}
 	return feature.Part{
 		Name:       "held mail",
 		Operations: control.Merge(List.Bind(h.list), Release.Bind(h.release), Remove.Bind(h.remove)),
@@ -52,7 +59,8 @@ func Feature(store *storage.Store, settings func(context.Context) (sender.Settin
 		Changes:    []string{Release.Name, Remove.Name},
 		Findings:   []feature.Check{{Topic: health.Spam, Slow: true, Run: h.findings}},
 		Data:       accountData,
-		None:       feature.Pages | feature.Jobs,
+		Jobs:       h.jobs,
+		None:       feature.Pages,
 	}
 }
 

@@ -1,0 +1,35 @@
+package held
+
+import "time"
+
+// Limits on the held junk that an account sees in its Junk folder, in percent of its quota.
+const (
+	MaxShare = 25 // of these messages together
+	MaxUsage = 80 // of all mail, with them
+)
+
+// An account is told of held junk at most once in NoticeInterval. Until then it has the mark NoticeMark,
+// among those of its scripts.
+const (
+	NoticeInterval = 24 * time.Hour
+	NoticeMark     = "held"
+)
+
+// Nobody is the [Reading.Account] of a copy that no account may see.
+const Nobody = -1
+
+// Reading gives a held copy to the account that decides whether it is junk.
+type Reading struct {
+	ID      int64 `cbor:"1,keyasint"`
+	Account int64 `cbor:"2,keyasint"`
+	// Show puts the message into the account's Junk folder. Otherwise Message is the content of the copy
+	// that the account has got itself, if any.
+	Show    bool  `cbor:"3,keyasint,omitempty"`
+	Message int64 `cbor:"4,keyasint,omitempty"`
+}
+
+// Rescued is the event that the user of an account has called some messages not junk.
+type Rescued struct {
+	Account  int64
+	Messages []int64
+}

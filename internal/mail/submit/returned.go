@@ -1,0 +1,128 @@
+package submit
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"trivet/internal/mail/envelope"
+	"trivet/internal/mail/inbound"
+	"trivet/storage"
+	"trivet/storage/message"
+)
+
+// acceptReturnPath resolves r if this server has made it as the envelope sender of a message that it passed
+// on. Such an address takes only bounces: for the original sender (SRS), or for a keeper.
+func (t *Transaction) acceptReturnPath(ctx context.Context, r *Recipient) error {
+	to, err := t.service.resolveReturnPath(ctx, r.Path)
+	switch {
+	case errors.Is(err, envelope.ErrNotRewritten), errors.Is(err, envelope.ErrNoKey):
+		return nil
+	case errors.Is(err, envelope.ErrExpired), err == nil && (!to.Known() || !t.sender.Path.IsNull()):
+		return errNoUser
+	case err != nil:
+		return Temporary(err)
+	}
+
+	r.Target = to
+	r.isReturnPath = true
+	return nil
+}
+
+func (s *Service) resolveReturnPath(ctx context.Context, p envelope.Path) (to storage.Recipient, _ error) {
+	to.Local = true
+	if keeper, err := s.srs.Keeper(ctx, p.Local); err == nil {
+		account, err := s.cfg.Store.Account(ctx, keeper)
+		if err != nil && storage.KindOf(err) == storage.KindNotFound {
+			return to, nil
+		}
+		to.Accounts = []storage.Account{account}
+		return to, err
+	} else if !errors.Is(err, envelope.ErrNotRewritten) {
+		return to, err
+	}
+
+	original, err := s.srs.Restore(ctx, p.Local)
+	if err != nil {
+		return to, err
+	}
+
+	// An error must not refuse the bounce permanently.
+	if domain, err := s.cfg.Store.Resolve(ctx, "postmaster@"+p.Domain); err != nil || domain.Local || domain.Shared != "" {
+		to.Remote = []string{original.String()}
+	}
+	return to, nil
+}
+
+// lateFailure turns a bounce to a return path into a failed copy, which the queue treats as if the next
+// server had refused the message at once. It leaves other mail to r.Target.
+func (r *router) lateFailure(ctx context.Context, to *Recipient) ([]messageCopy, error) {
+	m := r.message
+	text := headerAndBody{slices.Concat(m.header, []byte(m.separator)), m.spool, m.bodyOffset}
+	report, err := inbound.ReadReport(text, m.structure.Root, inbound.Envelope{NullSender: true})
+	if err != nil || report == nil || report.Complaint || !r.service.hasKeepers() {
+		return nil, nil // a report that cannot be read is mail like any other
+	}
+
+	c := messageCopy{key: "returned " + to.Path.String(), sender: to.Path}
+	var notify storage.Notify
+	if len(to.Target.Accounts) > 0 {
+		c.by = to.Target.Accounts[0].Address
+		notify = storage.NotifyNever
+	} else if c.by, c.returned, err = r.returnedMessage(ctx, text); err != nil || c.by == "" {
+		return nil, err
+	}
+
+	for _, f := range report.Failures {
+		if address, valid := envelope.ParseAddress(f.Address); valid {
+			c.external = append(c.external, storage.OutboundRecipient{Address: address.String(), Notify: notify,
+				Refusal: cmp.Or(Printable(f.Reply), "550 5.0.0 Returned by the next server")})
+		}
+	}
+	if !c.isEmpty() {
+		to.Target = storage.Recipient{Local: true}
+	}
+	return []messageCopy{c}, nil
+}
+
+// maxReturned limits the bytes that are read of a message in a bounce.
+const maxReturned = 1 << 20
+
+// returnedMessage returns the hosted address that has forwarded the message in a bounce, and that message or
+// its header as it had arrived here. The fields that were added later name the forward's target.
+func (r *router) returnedMessage(ctx context.Context, bounce io.ReaderAt) (by string, text []byte, _ error) {
+	parts := r.message.structure.Root.Children
+	i := slices.IndexFunc(parts, func(p *message.Part) bool {
+		return p.Enclosed() || p.Subtype == "rfc822-headers" || p.Subtype == "global-headers"
+	})
+	if i < 0 {
+		return "", nil, nil
+	}
+
+	text, err := io.ReadAll(io.NewSectionReader(bounce, parts[i].BodyOffset, min(parts[i].BodySize, maxReturned)))
+	if err != nil {
+		return "", nil, err
+	}
+
+	header, body, _ := bytes.Cut(text, []byte(crlf+crlf))
+	if parts[i].BodySize > maxReturned {
+		body = nil
+	}
+
+	var original []byte
+	for f := range message.Fields(slices.Concat(header, []byte(crlf))) {
+		if by != "" {
+			original = append(original, f.Raw...)
+		} else if f.Is(deliveredTo) {
+			if to, _ := r.store.Resolve(ctx, f.Value()); to.Local { // after an error, the bounce is relayed
+				by = f.Value()
+			}
+		}
+	}
+
+	original, err = r.service.removeForgedFields(ctx, original)
+	return by, slices.Concat(original, []byte(crlf), body), err
+}
