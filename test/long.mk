@@ -9,7 +9,7 @@ RELEASE_STAGES := more-mail more-sql more-web more-apps more-cluster more-states
 	powercut queue backups years founding memory tier big sqlbig \
 	try-small-benchmarks try-benchmarks
 
-.PHONY: $(RELEASE_STAGES) fuzz nemesis failover dex h2spec wpt hono starters cldr
+.PHONY: $(RELEASE_STAGES) reach fuzz nemesis failover dex h2spec wpt hono starters cldr
 
 # These runs print their measurements, and keep their files on a disk.
 VERBOSE := $(STRICT) -v /usr/bin/env TMPDIR=$${TMPDIR:-/tmp}
@@ -85,7 +85,10 @@ powercut: build ## cut the power of a node 60 times under SMTP, IMAP and SQL
 queue: build ## kill in the middle of DATA 50 times, one node and of three, and work through 100,000 recipients
 	$(LONG) '^(TestKilledInTheMiddleOfData|TestLeaseHolderKilledOfThree|TestLargeQueue)$$' ./test/mail
 
-delivery: ## compare deliveries in 500 random directories with their model
+reach: build ## follow the mail of 1,000 generated firms through Postfix to its readers (needs root)
+	TRIVET_REACH_CASES=1000 $(LONG) '^TestMailReachesPeople$$' ./test/mail
+
+delivery: reach ## also compare deliveries in 500 random directories with their model
 	TRIVET_DELIVERY_RUNS=500 $(LONG) '^TestDeliveryModel$$' ./internal/feature/sqlmail
 
 postfix: build ## compare 2,000 generated deliveries with Postfix's (needs root)

@@ -1,0 +1,180 @@
+package mail
+
+import (
+	"fmt"
+	"net/mail"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/emersion/go-imap/v2"
+	"github.com/emersion/go-imap/v2/imapclient"
+
+	"trivet/storage"
+)
+
+const letterText = "Shall we meet on Thursday?"
+
+var (
+	letterName   = regexp.MustCompile(`letter-(\d+)-\d`)
+	seedInPlace  = regexp.MustCompile(`\.(\d+)@`)
+	wholeMessage = &imap.FetchItemBodySection{Peek: true}
+)
+
+// sighting is a message that somebody can read.
+type sighting struct {
+	place  string // an account or an outside address
+	letter string // the name of the letter that it is or mentions; empty: none
+	header mail.Header
+	text   string
+
+	// These are empty outside. The reader of a leaver's mail is a successor.
+	reader, folder string
+	uid            imap.UID
+}
+
+func newSighting(place, text string) sighting {
+	s := sighting{place: place, letter: letterName.FindString(text), text: text}
+	if m, err := mail.ReadMessage(strings.NewReader(text)); err == nil {
+		s.header = m.Header
+	}
+	return s
+}
+
+func (s sighting) isCopy() bool   { return s.header.Get("Subject") == s.letter && s.hasText() }
+func (s sighting) isReport() bool { return !s.isCopy() }
+func (s sighting) hasText() bool  { return strings.Contains(s.text, letterText) }
+func (s sighting) inJunk() bool   { return strings.HasSuffix(s.folder, "Junk") }
+
+func (s sighting) isFromPostfix() bool {
+	return strings.Contains(s.header.Get("From"), smarthostDomain)
+}
+
+func (s sighting) String() string {
+	return fmt.Sprintf("%s has %q", strings.TrimSpace(s.place+" "+s.folder), s.header.Get("Subject"))
+}
+
+// seed returns the seed of the case to which a sighting belongs, or "" if it may belong to any.
+func (s sighting) seed() string {
+	if match := letterName.FindStringSubmatch(s.letter); match != nil {
+		return match[1]
+	}
+	if match := seedInPlace.FindStringSubmatch(s.place); match != nil {
+		return match[1]
+	}
+	return ""
+}
+
+// look notes in each case what its people, the postmaster and the outside addresses have.
+func (w *reachWorld) look(cases []*reachCase) {
+	var common []sighting
+	for _, account := range []string{reachPostmaster, reachVictim} {
+		found, err := w.read(account)
+		if err != nil {
+			w.T.Fatal(err)
+		}
+		common = append(common, found...)
+	}
+	for _, m := range w.far.Got() {
+		for _, to := range m.To {
+			common = append(common, newSighting(to, m.Data))
+		}
+	}
+
+	bySeed := map[string][]sighting{}
+	for _, s := range common {
+		bySeed[s.seed()] = append(bySeed[s.seed()], s)
+	}
+	anyNotice := bySeed[""][:min(1, len(bySeed[""]))]
+
+	w.each(cases, func(c *reachCase) error {
+		c.seen = slices.Concat(bySeed[fmt.Sprint(c.seed)], anyNotice)
+		for _, e := range c.staff() {
+			found, err := w.read(e.address)
+			if err != nil {
+				return err
+			}
+			c.seen = append(c.seen, found...)
+		}
+		return nil
+	})
+}
+
+func (w *reachWorld) withIMAP(account string, do func(*imapclient.Client) error) error {
+	client, err := imapclient.DialInsecure(w.At("imap"), nil)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+
+	if err := client.Login(account, password).Wait(); err != nil {
+		return fmt.Errorf("log in as %s: %w", account, err)
+	}
+	return do(client)
+}
+
+// read returns the messages in each inbox and Junk folder that an account can open.
+func (w *reachWorld) read(account string) (all []sighting, err error) {
+	err = w.withIMAP(account, func(client *imapclient.Client) error {
+		folders, err := client.List("", "*", nil).Collect()
+		for _, f := range folders {
+			if !strings.HasSuffix(f.Mailbox, "INBOX") && !strings.HasSuffix(f.Mailbox, "Junk") {
+				continue
+			}
+
+			found, err := readSightings(client, account, f.Mailbox)
+			if err != nil {
+				return err
+			}
+			all = append(all, found...)
+		}
+		return err
+	})
+	return all, err
+}
+
+func readSightings(client *imapclient.Client, reader, folder string) (all []sighting, _ error) {
+	selected, err := client.Select(folder, &imap.SelectOptions{ReadOnly: true}).Wait()
+	if err != nil || selected.NumMessages == 0 {
+		return nil, err
+	}
+
+	place := reader
+	if shared, ok := strings.CutPrefix(folder, storage.OthersPrefix); ok {
+		place, _, _ = strings.Cut(shared, "/")
+	}
+
+	options := &imap.FetchOptions{UID: true, BodySection: []*imap.FetchItemBodySection{wholeMessage}}
+	messages, err := client.Fetch(imap.SeqSet{{Start: 1}}, options).Collect()
+	for _, m := range messages {
+		s := newSighting(place, string(m.FindBodySection(wholeMessage)))
+		s.reader, s.folder, s.uid = reader, folder, m.UID
+		all = append(all, s)
+	}
+	return all, err
+}
+
+// toRescue returns the copies in Junk that people want.
+func (c *reachCase) toRescue() (all []sighting) {
+	for _, l := range c.letters {
+		all = append(all, matching(c.sightingsOf(l.name), func(s sighting) bool { return l.rescued && s.isCopy() && s.inJunk() })...)
+	}
+	return all
+}
+
+func (w *reachWorld) rescue(c *reachCase) error {
+	for _, s := range c.toRescue() {
+		err := w.withIMAP(s.reader, func(client *imapclient.Client) error {
+			if _, err := client.Select(s.folder, nil).Wait(); err != nil {
+				return err
+			}
+
+			_, err := client.Move(imap.UIDSetNum(s.uid), strings.TrimSuffix(s.folder, "Junk")+"INBOX").Wait()
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
