@@ -154,7 +154,8 @@ func (d reachDirectory) placesOf(person string) []string {
 	}
 
 	for i := 0; i < len(found); i++ {
-		for _, end := range d.ends(&reachLetter{}, nil, found[i]) {
+		// Like junk, the node's own reports pass no script.
+		for _, end := range slices.Concat(d.ends(&reachLetter{}, nil, found[i]), d.ends(&reachLetter{junk: true}, nil, found[i])) {
 			if !end.fails() {
 				add(end.address)
 				continue

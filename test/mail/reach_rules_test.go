@@ -28,6 +28,7 @@ func (c *reachCase) judge(afterRescue bool) (faults []string) {
 	for i, l := range c.letters {
 		j := &letterJudge{reachCase: c, letter: l, released: afterRescue && l.rescued}
 		j.checkReplies()
+		j.checkForged()
 		for _, end := range j.accepted {
 			j.checkEnd(end)
 		}
@@ -192,12 +193,23 @@ func (j *letterJudge) keepers() []string {
 	return j.ownersPlaces(matching(j.accepted, func(e reachEnd) bool { return e.fails() || j.letter.junk && !e.isMailbox() })...)
 }
 
+func (l *reachLetter) mayForge(address string) bool {
+	return !l.proven() && (address == l.sender || address == l.author)
+}
+
+func (j *letterJudge) checkForged() {
+	for _, s := range slices.Concat(j.sightingsOf(j.letter.name), j.sightingsOf("")) {
+		if j.letter.mayForge(s.place) {
+			j.fail(ruleForged, "%s, want nothing there", s)
+		}
+	}
+}
+
 // checkSighting finds messages that are where they should not be.
 func (j *letterJudge) checkSighting(s sighting) {
 	l := j.letter
 	switch {
-	case !l.proven() && (s.place == l.sender || s.place == l.author):
-		j.fail(ruleForged, "%s, want nothing there", s)
+	case l.mayForge(s.place): // see checkForged
 	case s.isCopy():
 		j.checkCopy(s)
 	case slices.Contains(j.keepers(), s.place):
@@ -214,6 +226,8 @@ func (j *letterJudge) checkSighting(s sighting) {
 
 func (j *letterJudge) checkCopy(s sighting) {
 	most := len(matching(j.accepted, func(e reachEnd) bool { return e.isDestination() && e.address == s.place }))
+	most *= 1 + len(matching(j.accepted, loopsByScript))
+
 	switch {
 	case s.folder == "" && j.letter.junk && !j.released:
 		most = 0
@@ -224,6 +238,12 @@ func (j *letterJudge) checkCopy(s sighting) {
 	if got := j.count(sighting.isCopy, s.place); got > most {
 		j.fail(ruleKept, "%s has %d copies, want at most %d", s.place, got, most)
 	}
+}
+
+// loopsByScript reports whether a redirect, which is resolved afresh, leads back to an address. That
+// address passes the letter on once more.
+func loopsByScript(end reachEnd) bool {
+	return end.kind == endsInLoop && slices.ContainsFunc(end.path, func(e *reachEntry) bool { return e.redirects })
 }
 
 // redirectsInVain reports whether a script leads to an end that the letter reaches twice. A redirect

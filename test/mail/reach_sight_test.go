@@ -85,7 +85,8 @@ func (w *reachWorld) look(cases []*reachCase) {
 	for _, s := range common {
 		bySeed[s.seed()] = append(bySeed[s.seed()], s)
 	}
-	anyNotice := bySeed[""][:min(1, len(bySeed[""]))]
+	// Mail that names no case counts for all of them. One message for each place is enough.
+	anyNotice := slices.CompactFunc(bySeed[""], func(a, b sighting) bool { return a.place == b.place })
 
 	w.each(cases, func(c *reachCase) error {
 		c.seen = slices.Concat(bySeed[fmt.Sprint(c.seed)], anyNotice)
