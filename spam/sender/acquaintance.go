@@ -7,6 +7,7 @@ import (
 
 	"trivet/internal/base/textutil"
 	"trivet/internal/spam/note"
+	"trivet/internal/spam/writer"
 	"trivet/spam"
 	"trivet/spam/threat"
 	"trivet/storage"
@@ -54,7 +55,7 @@ func (a *Acquaintance) CheckFor(
 	case how == storage.SenderWritten && m.Domain != "":
 		return []spam.Reason{{Name: "sender.known", Points: -3,
 			Text: "you have written to " + address}}, nil
-	case how == storage.SenderReleased && m.Domain != "":
+	case how == storage.SenderReleased && m.Domain != "" && writer.Of(m, a.Host.lists(ctx)) == "":
 		return []spam.Reason{{Name: "sender.known", Points: -2,
 			Text: address + " answered a challenge, or was moved out of Junk"}}, nil
 	case how != 0 && m.DMARC == "fail":

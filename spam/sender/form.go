@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/spam/writer"
 	"trivet/spam"
 	"trivet/spam/sign"
 )
@@ -15,7 +16,7 @@ func isOwnForm(m *spam.Message, name string, hosted []string, lists *sign.Lists,
 	if m.Domain == "" {
 		return false
 	}
-	if slices.Contains(hosted, strings.ToLower(name)) && writerOf(m, lists) != "" {
+	if slices.Contains(hosted, strings.ToLower(name)) && writer.Of(m, lists) != "" {
 		return true
 	}
 	return slices.ContainsFunc(reasons, func(r spam.Reason) bool { return r.Name == "phishing.reply-to" })

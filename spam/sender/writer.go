@@ -2,36 +2,11 @@ package sender
 
 import (
 	"slices"
-	"strings"
 
+	"trivet/internal/spam/writer"
 	"trivet/spam"
 	"trivet/spam/sign"
-	"trivet/spam/threat"
-	"trivet/storage/message"
 )
-
-// writerOf returns the address, in lower case, of the person for whom From has sent m: the only address in
-// Reply-To, if it is in another organisation. It returns "" if From writes for itself, as free mailboxes,
-// lists and newsletters always do.
-//
-// Nothing proves the address. It is only as credible as From.
-func writerOf(m *spam.Message, lists *sign.Lists) string {
-	var replies []message.Address
-	for _, field := range message.AllHeaders(m.Header, "Reply-To") {
-		replies = append(replies, message.ParseAddressList(field)...)
-	}
-	if len(replies) != 1 || len(m.Author) != 1 || m.Field("List-Id") != "" || m.Field("List-Unsubscribe") != "" {
-		return ""
-	}
-
-	from, reply := domainOfAddress(m.Author[0]), domainOfAddress(replies[0])
-	if from == "" || reply == "" || lists.Freemail(from) || threat.Organization(from) == threat.Organization(reply) {
-		return ""
-	}
-	return strings.ToLower(replies[0].Addr())
-}
-
-func domainOfAddress(a message.Address) string { return threat.Author{Address: a.Addr()}.Domain() }
 
 const reasonKnownName = "phishing.known-name"
 
@@ -51,7 +26,7 @@ func allowForService(m *spam.Message, lists *sign.Lists, namesakes []string, rea
 	}
 
 	reasons[i].Points = nameAtService
-	if slices.Contains(namesakes, writerOf(m, lists)) {
+	if slices.Contains(namesakes, writer.Of(m, lists)) {
 		reasons[i].Points = nameOfWriter
 	}
 	return reasons

@@ -1,6 +1,7 @@
 package sender
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -55,6 +56,21 @@ func TestSenderUnderAContactsNameStaysUnknown(t *testing.T) {
 		err := a.Review(t.Context(), m, []spam.Verdict{accepted})
 		if got := len(a.Ledger.senders); err != nil || got != want {
 			t.Errorf("%s: %d senders are remembered (%v), want %d", reason, got, err, want)
+		}
+	}
+}
+
+func TestRescueMakesNoWriterKnown(t *testing.T) {
+	const form = "form@forms.test"
+	for fields, want := range map[string]bool{"": true, "Reply-To: max@rank.test\r\n": false} {
+		m := mailFrom(t, form, fields, "Hello.")
+		m.Domain = textutil.DomainOf(form)
+		to := m.Recipients[0]
+
+		store := &fake{known: map[string]storage.SenderKnown{fmt.Sprint(to.Account, " ", form): storage.SenderReleased}}
+		reasons, err := (&Acquaintance{Store: store}).CheckFor(t.Context(), m, to)
+		if err != nil || hasReason(spam.Verdict{Reasons: reasons}, "sender.known") != want {
+			t.Errorf("%q: got %v (%v), want sender.known: %t", fields, reasons, err, want)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/feature/correction/state"
 	"trivet/storage/engine"
 )
 
@@ -20,6 +21,7 @@ var viewCorrection = viewTable{name: "spam_correction",
 		{"kind", kindText, 0, "of the origin: author, signer, envelope or network"},
 		{"name", kindText, 0, "its domain or network"},
 		{"at", kindTime, 0, ""},
+		{"reply_to", kindText, 0, "the only writer to whom it applies, or empty"},
 	},
 	rows: func(v *viewer, _ context.Context, _ viewQuery) (pages, error) { return v.corrections(), nil }}
 
@@ -45,8 +47,9 @@ func (v *viewer) corrections() pages {
 			ORDER BY 1, 2, 3, 4 LIMIT ?`, func(st *sqlite.Stmt) record {
 			v.work.rows++
 			after = correctionKey{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2), st.ColumnText(3)}
+			origin, writer := state.Origin{Name: after.name}.Split()
 			return record{int64(maphash.Comparable(correctionSeed, after)), viewRow{st.ColumnText(4), after.address,
-				st.ColumnText(5), st.ColumnText(6), after.kind, after.name, millisValue(st.ColumnInt64(7))}}
+				st.ColumnText(5), st.ColumnText(6), after.kind, origin.Name, millisValue(st.ColumnInt64(7)), writer}}
 		}, after.account, after.address, after.kind, after.name, lastAccount, viewPage)
 	}
 }

@@ -11,7 +11,7 @@ func TestJunkSaysWhomItBlocks(t *testing.T) {
 	h := newHouse(t)
 	for fields, want := range map[string]string{
 		"From: form@one.test\n":                          "form@one.test",
-		"From: form@two.test\nReply-To: max@rank.test\n": "form@two.test",
+		"From: form@two.test\nReply-To: max@rank.test\n": "form@two.test (Reply-To: max@rank.test)",
 	} {
 		name := messageName(h.boxes["INBOX"].ID, h.put("INBOX", trace+fields+"\nAn advert\n"))
 		_, body := h.post("/mail/act", url.Values{"do": {"junk"}, "sel": {name}, "back": {h.box("INBOX")}})

@@ -23,7 +23,7 @@ type Listed struct {
 	Sender  string         `json:"sender"`
 	Action  state.Action   `json:"action"`
 	Cause   state.Cause    `json:"cause"`
-	Origins []state.Origin `json:"origins,omitempty"`
+	Origins []ListedOrigin `json:"origins,omitempty"`
 	At      time.Time      `json:"at"`
 }
 

@@ -31,7 +31,7 @@ func (c *Memory) Mark(account int64, m *spam.Message, unwanted bool) {
 		cause = state.Junk
 	}
 	c.marks++
-	c.add(account, correctionsFor(m, cause, c.marks))
+	c.add(account, forWriter(m, correctionsFor(m, cause, c.marks)))
 }
 
 // Import allows the regular senders of a sorted inbox, which is in order of arrival.

@@ -89,18 +89,16 @@ func correctionsFor(m *spam.Message, cause state.Cause, at int64) (all []state.C
 	return all
 }
 
-// match returns the correction for the strongest origin of a message that has one. Of several for one
-// origin, the last counts.
+// match returns the correction for the strongest origin of a message that has one. Those for the
+// message's writer come first.
 func match(m *spam.Message, all []state.Correction) (state.Correction, bool) {
 	origins := []state.Origin{authorOf(m)}
 	if m.Domain == "" {
 		origins = slices.Concat(distinctOrigins(m), domainsOf(m), []state.Origin{networkOf(m)})
 	}
-	for _, o := range origins {
-		for _, c := range slices.Backward(all) {
-			if c.Origin == o && c.Address == senderOf(m) {
-				return c, !isNeighbour(m, c, all)
-			}
+	for _, o := range append(narrowed(origins, writerOf(m)), origins...) {
+		if c, found := inForce(senderOf(m), o, all); found {
+			return c, !isNeighbour(m, c, all)
 		}
 	}
 	return state.Correction{}, false
@@ -124,13 +122,13 @@ func reasonsFor(m *spam.Message, all []state.Correction) []spam.Reason {
 	switch c.Cause {
 	case state.Junk:
 		r.Name = spam.ReasonBlocked
-		r.Text = "you marked mail from " + c.Address + " as spam"
+		r.Text = "you marked mail from " + subjectOf(c) + " as spam"
 	case state.NotJunk:
-		r.Text = "you marked mail from " + c.Address + " as not spam"
+		r.Text = "you marked mail from " + subjectOf(c) + " as not spam"
 	case state.Replied:
-		r.Text = "you replied to " + c.Address
+		r.Text = "you replied to " + subjectOf(c)
 	case state.Imported:
-		r.Text = "you kept or answered imported mail from " + c.Address
+		r.Text = "you kept or answered imported mail from " + subjectOf(c)
 	}
 	return []spam.Reason{r}
 }

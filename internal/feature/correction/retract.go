@@ -96,7 +96,7 @@ func (s Service) before(
 			return nil, err
 		}
 		if m != nil {
-			bySender[senderOf(m)] = append(bySender[senderOf(m)], correctionsFor(m, mistake, 0)...)
+			bySender[senderOf(m)] = append(bySender[senderOf(m)], s.correctionsOf(m, mistake, 0)...)
 		}
 	}
 

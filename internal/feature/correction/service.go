@@ -51,7 +51,7 @@ type Entry struct {
 	Sender  string         `json:"sender"`
 	Action  spam.Action    `json:"action"`
 	Cause   state.Cause    `json:"cause"`
-	Origins []state.Origin `json:"origins"`
+	Origins []ListedOrigin `json:"origins"`
 	At      time.Time      `json:"at"`
 }
 
@@ -75,7 +75,7 @@ func Group(all []state.Correction) []Entry {
 			entries = append(entries, Entry{Sender: c.Address, Cause: c.Cause, At: time.UnixMilli(c.At).UTC()})
 		}
 		e := &entries[places[key]]
-		e.Origins = append(e.Origins, c.Origin)
+		e.Origins = append(e.Origins, listedOrigin(c.Origin))
 		if c.Cause == state.Junk {
 			e.Action = spam.Junk
 		}

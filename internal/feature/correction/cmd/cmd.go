@@ -13,7 +13,6 @@ import (
 	"trivet/internal/base/printable"
 	"trivet/internal/feature/correction"
 	"trivet/internal/feature/correction/part"
-	"trivet/internal/feature/correction/state"
 )
 
 // Command returns 'trivet spam correction'.
@@ -54,10 +53,14 @@ func printEntries(w io.Writer, entries []correction.Entry) {
 	}
 }
 
-func originsText(all []state.Origin) string {
+func originsText(all []correction.ListedOrigin) string {
 	var texts []string
 	for _, o := range all {
-		texts = append(texts, string(o.Kind)+" "+o.Name)
+		text := string(o.Kind) + " " + o.Name
+		if o.ReplyTo != "" {
+			text += " Reply-To: " + o.ReplyTo
+		}
+		texts = append(texts, text)
 	}
 	return printable.Escape(strings.Join(texts, ", "))
 }

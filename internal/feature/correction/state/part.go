@@ -32,7 +32,7 @@ func New(e *engine.Engine) *Store {
 		Triggers: []engine.Trigger{
 			engine.On(markMoved), engine.On(markFlagged), engine.On(markReplied), engine.On(markAppended),
 			engine.On(importAppended), engine.On(importCopied), engine.On(eraseAddress),
-			engine.On(removeDomain),
+			engine.On(eraseWriter), engine.On(removeDomain),
 		},
 	})
 	return &Store{engine: e, generation: e.Follow(changed, directory.Changed),
@@ -64,7 +64,7 @@ var schema = []engine.Step{{Version: 46, Piece: 880, SQL: []string{
 }}}
 
 var tables = []engine.Table{
-	{Rank: 880, Name: "spam_correction", Key: "account_id, address, kind, name", OfAccount: true},
+	{Rank: 880, Name: "spam_correction", Key: "account_id, address, kind, name", OfAccount: true, Export: exportCorrections},
 	{Rank: 881, Name: "spam_mark", Key: "account_id, entry, message", OfAccount: true},
 	{Rank: 882, Name: "spam_import", Key: "account_id, mailbox", OfAccount: true},
 	{Rank: 910, Name: "sender_rule", Key: "scope, sender", OfAccount: true, Names: []string{"scope"}},
