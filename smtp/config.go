@@ -47,7 +47,8 @@ type Config struct {
 	// them. It is called for every connection, so it must answer from memory.
 	Gateways func(ctx context.Context) ([]netip.Prefix, error)
 	// EndRetries, if set, is called with the id of a message without Message-ID once its client has
-	// gone on after the 250. An equal message must then count as a new one.
+	// gone on after the 250, or at once if it also lacks Received and Date. An equal message must then
+	// count as a new one.
 	EndRetries func(ctx context.Context, id string) error
 	// Submission limits how much an account may send in an hour.
 	Submission storage.SubmissionLimit

@@ -12,7 +12,8 @@ const endRetriesTime = 10 * time.Second
 
 // awaitNextCommand notes an accepted message whose repetition may be a new message, because it has
 // no Message-ID. A server that has pipelined its next command may still miss the reply, and retry; its
-// Received field tells its messages apart.
+// Received field tells its messages apart. A message without Received and Date is from no server, so its
+// repetition is new at once.
 func (s *session) awaitNextCommand(header []byte) {
 	if id, _ := message.FindHeader(header, "Message-ID"); id != "" || s.server.cfg.EndRetries == nil {
 		return
@@ -21,6 +22,9 @@ func (s *session) awaitNextCommand(header []byte) {
 	_, relayed := message.FindHeader(header, "Received")
 	if !relayed || len(s.connection.input()) == 0 {
 		s.unconfirmed = s.transaction.ID()
+	}
+	if _, dated := message.FindHeader(header, "Date"); !dated && !relayed {
+		s.confirmLastMessage()
 	}
 }
 

@@ -43,16 +43,18 @@ func wantReply(t *testing.T, err error, text string) {
 // A sensor sends the same alarm to each of three nodes.
 func TestEvery250IsAMessage(t *testing.T) {
 	t.Parallel()
-	cluster := harness.StartCluster(t, 3, harness.ClusterOptions{}, "ann", "bob", "cyd")
+	cluster := harness.StartCluster(t, 3, harness.ClusterOptions{}, "ann", "bob", "cyd", "dan")
+	const date = "Date: Sun, 22 Nov 2026 12:00:00 +0000\r\n"
 
 	for account, c := range map[string]struct {
 		fields string
 		quits  bool
 		stored int
 	}{
-		"ann": {"", true, 3},
-		"bob": {"", false, 1},
+		"ann": {date, true, 3},
+		"bob": {date, false, 1},
 		"cyd": {"Message-ID: <1@sensor.example>\r\n", true, 1},
+		"dan": {"", false, 3},
 	} {
 		to := account + "@" + domain
 		for _, n := range cluster.Nodes {
