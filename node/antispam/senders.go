@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// settingSpamSenders names the replicated setting that holds the settings of package sender.
-	settingSpamSenders = "spam.senders"
+	// SendersSetting names the replicated setting that holds the settings of package sender.
+	SendersSetting = "spam.senders"
 
 	// rememberSendersEvery is how often a node writes its buffered sender records.
 	rememberSendersEvery = time.Second
@@ -97,7 +97,7 @@ func (s *Senders) current(ctx context.Context) (*spamKnown, error) {
 		lists:      sign.Shipped(),
 		choices:    map[int64]storage.SpamChoice{},
 	}
-	raw, err := s.Setting(ctx, settingSpamSenders)
+	raw, err := s.Setting(ctx, SendersSetting)
 	if err != nil && storage.KindOf(err) != storage.KindNotFound {
 		return known, err
 	}
@@ -244,5 +244,5 @@ func (s *Service) setSpamSenders(
 			Err:  err,
 		}
 	}
-	return settings, s.Store.SetSetting(ctx, settingSpamSenders, raw)
+	return settings, s.Store.SetSetting(ctx, SendersSetting, raw)
 }

@@ -67,7 +67,7 @@ func (in SettingsChange) apply(s *senders.Settings) error {
 
 // SetUp stores the settings with which a new installation begins.
 func SetUp(ctx context.Context, store *storage.Store) error {
-	return store.SetSetting(ctx, settingSpamSenders, []byte(`{"hold_junk":true,"require_scan":true}`))
+	return store.SetSetting(ctx, SendersSetting, []byte(`{"hold_junk":true,"require_scan":true}`))
 }
 
 // ListChecked is the result of testing a DNS blocklist.

@@ -48,7 +48,8 @@ func tryStored(ctx context.Context, store *storage.Store) ([]string, error) {
 	store.SetSQLTranslator(translator.Translate)
 
 	t := &trial{store: store}
-	err := errors.Join(t.sites(ctx), t.applications(ctx), t.scripts(ctx), t.databases(ctx), t.savedQueries(ctx))
+	err := errors.Join(t.sites(ctx), t.applications(ctx), t.scripts(ctx), t.databases(ctx), t.savedQueries(ctx),
+		t.addresses(ctx), t.rspamd(ctx))
 	return t.lines, errors.Join(err, ctx.Err())
 }
 

@@ -121,7 +121,7 @@ func vacationCommand(c *call) command {
 	return func(r *run) {
 		r.add(Action{Verb: Vacation, Text: r.expand(reason), Mail: &Mail{
 			From: sender(r), Subject: oneLine(r.expand(subject)), MIME: isMIME,
-			Addresses: r.expandAll(addresses), Handle: r.expand(handle), Interval: every,
+			Addresses: r.expandAll(addresses), Handle: r.expand(handle), Interval: every, AnswersShared: r.answersShared,
 		}}, false)
 	}
 }

@@ -61,6 +61,8 @@ type Mail struct {
 	Addresses []string      // more addresses of the account
 	Handle    string        // identifies the reply
 	Interval  time.Duration // between such replies to one sender
+	// AnswersShared also answers mail to the addresses that the account shares with others.
+	AnswersShared bool
 }
 
 func (a Action) String() string {

@@ -77,10 +77,11 @@ type frame struct {
 	captures []string // ${0}, ${1} and so on
 
 	ignoresAddressee bool
+	answersShared    bool
 }
 
 func (s *Script) newFrame(name string) frame {
-	return frame{script: name, ignoresAddressee: s.IgnoresAddressee}
+	return frame{script: name, ignoresAddressee: s.IgnoresAddressee, answersShared: s.AnswersShared}
 }
 
 // Run executes the script, which has the given name. If the script fails, the error is an [*Error]

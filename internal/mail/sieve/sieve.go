@@ -89,6 +89,8 @@ type Script struct {
 	GNULine int
 	// IgnoresAddressee makes the script run as if [Input.Addressee] were zero.
 	IgnoresAddressee bool
+	// AnswersShared sets [Mail.AnswersShared] for the script's replies.
+	AnswersShared bool
 
 	body command
 }

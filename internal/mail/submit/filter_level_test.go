@@ -78,3 +78,23 @@ func TestOldScriptHidesTheAddresseeOnlyFromItself(t *testing.T) {
 	f.receive(arrival{})
 	f.want("ann:New")
 }
+
+func TestOlderScriptAnswersForASharedAlias(t *testing.T) {
+	for made, answers := range map[int]bool{10: true, 12: true, 16: false} {
+		f := newFixture(t)
+		_, err := f.CreateAlias(t.Context(), "support@example.org", []string{f.ann.Address, f.bob.Address})
+		f.Must(err)
+
+		f.SetLevel(made)
+		f.script(f.bob, `vacation "Thank you.";`)
+		f.Must(f.RaiseLevel(t.Context(), storage.Level))
+
+		f.receive(arrival{to: "support", fields: "Cc: support@example.org\r\n"})
+		if answers {
+			f.want("ann:INBOX bob:INBOX cat@far.example")
+			f.wantText(f.queuedText(), "support@example.org", "!bob@")
+		} else {
+			f.want("ann:INBOX bob:INBOX")
+		}
+	}
+}

@@ -75,6 +75,7 @@ type autoReply struct {
 	subject   string
 	body      compose.Part
 	addresses []string // count as the account's own
+	shared    bool     // so do the addresses that it shares with others
 }
 
 // sendForAccount sends the reply of the account's settings, unless the sender has had it recently.
@@ -109,6 +110,8 @@ func (r *autoReply) sendForScript(ctx context.Context, a response) (err error) {
 	if _, had, err := r.service.cfg.Scripts.Marked(ctx, r.account, mark.Key); err != nil || had {
 		return err
 	}
+
+	r.shared = a.Mail.AnswersShared
 	if err := r.chooseAuthor(ctx, a.Mail.From, a.to); err != nil {
 		return err
 	}
@@ -138,14 +141,14 @@ func (r *autoReply) chooseAuthor(ctx context.Context, wanted, written string) er
 }
 
 // firstPersonal returns the first address that is the account's alone, or "". One person's reply must
-// not speak for a team.
+// not speak for a team, unless r.shared is set.
 func (r *autoReply) firstPersonal(ctx context.Context, addresses []string) (string, error) {
 	for _, address := range addresses {
 		to, err := r.service.cfg.Store.Resolve(ctx, address)
 		if err != nil && storage.KindOf(err) != storage.KindInvalid {
 			return "", err
 		}
-		if sendas.IsPersonal(to, r.account) {
+		if sendas.IsPersonal(to, r.account) || r.shared && slices.Contains(to.Owners, r.account) {
 			return address, nil
 		}
 	}

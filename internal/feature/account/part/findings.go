@@ -31,6 +31,7 @@ func (p Accounts) checks() []feature.Check {
 		{Topic: health.Account, Run: check("database-ownerless", p.ownerlessDatabases)},
 		{Topic: health.Account, Run: check("member-missing", p.missingMembers), Slow: true},
 		{Topic: health.Account, Run: check("mail-unread", p.unreadAddresses), Slow: true},
+		{Topic: health.Account, Run: p.changedMeanings, Slow: true},
 		{Topic: health.Setup, Run: check("capability-unknown", p.unknownCapabilities), Slow: true},
 	}
 }

@@ -16,6 +16,7 @@ import (
 const (
 	gnuLevel       = 12 // they have the syntax [sieve.GNU]
 	addresseeLevel = 12 // they see the fields and the delimiter of their [sieve.Addressee]
+	personalLevel  = 14 // vacation answers only for addresses that are the account's alone
 )
 
 // precedes reports whether a script is known to be older than a feature level.
@@ -45,6 +46,7 @@ func compile(s Script) compiled {
 	}
 
 	c.script.IgnoresAddressee = s.precedes(addresseeLevel)
+	c.script.AnswersShared = s.level < personalLevel // an unknown level is at most 12
 	if s.level == level.Unknown && c.script.GNULine > 0 {
 		c.earlier, _ = sieve.ParseStored(s.Source, sieve.Literal) // after an error, it has one reading
 	}

@@ -1,0 +1,47 @@
+package upgrade
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	accountpart "trivet/internal/feature/account/part"
+	"trivet/node/antispam"
+	"trivet/spam/sender"
+	"trivet/storage"
+)
+
+const (
+	// rspamdActionLevel is the feature level of the first release that follows rspamd's action.
+	rspamdActionLevel = 16
+	// addressTrialLevel is that of the first release that names changed addresses. A state of this level
+	// has had that notice, or has never had the earlier meanings.
+	addressTrialLevel = 17
+)
+
+func (t *trial) addresses(ctx context.Context) error {
+	if t.store.Level() >= addressTrialLevel {
+		return nil
+	}
+
+	changes, err := accountpart.ChangedMeanings(ctx, t.store, time.Now())
+	for _, c := range changes {
+		t.lines = append(t.lines, fmt.Sprintf("%v: %v", c.Check, c.Found))
+	}
+	return err
+}
+
+func (t *trial) rspamd(ctx context.Context) error {
+	stored, err := t.store.Setting(ctx, antispam.SendersSetting)
+	if t.store.Level() >= rspamdActionLevel || storage.KindOf(err) == storage.KindNotFound {
+		return nil
+	}
+
+	settings, readErr := sender.ReadSettings(stored)
+	if settings.Rspamd != "" {
+		t.lines = append(t.lines, "rspamd: its action now counts beside its score, so mail that went to Junk may be "+
+			"refused or deferred; to keep rejected mail in Junk, raise --reject with 'trivet spam policy'")
+	}
+	return cmp.Or(err, readErr)
+}
