@@ -59,6 +59,9 @@ type addressesPage struct {
 	Query    string
 }
 
+// LooksLikePattern reports whether somebody may take an alias for a wildcard.
+func (addressesPage) LooksLikePattern(alias string) bool { return strings.Contains(alias, "*") }
+
 func loadAddresses(c *call) (any, error) {
 	p := addressesPage{Query: c.query("q")}
 	err := cmp.Or(
