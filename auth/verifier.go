@@ -45,7 +45,15 @@ func NewVerifier(password string) (storage.Verifier, error) {
 }
 
 // NoPassword returns a verifier that no password matches.
-func NoPassword() storage.Verifier { return fakeVerifier(NewSecret(), "") }
+func NoPassword() storage.Verifier {
+	v := fakeVerifier(NewSecret(), "")
+	v.ServerKey = v.StoredKey // no password gives equal keys
+	return v
+}
+
+// IsNoPassword reports whether v is from [NoPassword]. It does not recognise those of release 0.4.0
+// and earlier.
+func IsNoPassword(v storage.Verifier) bool { return bytes.Equal(v.StoredKey, v.ServerKey) }
 
 // NewPassword generates a random 100-bit password, grouped for readability.
 func NewPassword() string {

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"trivet/auth"
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -89,13 +89,7 @@ func revokePasswords(ctx context.Context, l *feature.Lockout, _ feature.Data) er
 	address := l.Account.Address
 	have, err := l.Store.Credentials(ctx, address)
 
-	void := auth.NoPassword()
-	if err == nil { // with the same salt, the throttle recognises the owner's outdated devices
-		void.Salt = have.Verifier.Salt
-		void.Iterations = have.Verifier.Iterations
-	}
-
-	return errors.Join(err, l.Store.SetPassword(ctx, address, void),
+	return errors.Join(err, l.Store.SetPassword(ctx, address, accountpart.VoidPassword(have.Verifier)),
 		feature.RevokeEach(have.AppPasswords, &l.AppPasswords, func(p storage.AppPassword) error {
 			return l.Store.RemoveAppPassword(ctx, address, p.Name)
 		}))

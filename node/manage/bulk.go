@@ -28,6 +28,7 @@ type (
 
 		strict              bool   // refuse a weak new password
 		admin               *bool  // not for the API or a CSV file
+		removePassword      bool   // likewise
 		firstName, lastName string // from the CSV file
 		partialName         bool   // Name lacks one of the two
 
@@ -35,7 +36,7 @@ type (
 		problem error // why the row could not be parsed
 	}
 	BulkOptions struct {
-		NoPassword bool `json:"no_password" help:"generate no passwords for new accounts, for single sign-on"`
+		NoPassword bool `json:"no_password" help:"generate no passwords for new accounts, for single sign-on; existing accounts keep theirs"`
 		DryRun     bool `json:"dry_run" help:"only show what would change"`
 	}
 	AccountRequest struct {
@@ -72,11 +73,18 @@ const (
 // request lacks.
 type accountRequest struct {
 	AccountRequest
-	Admin *bool `json:"admin"`
+	Admin          *bool `json:"admin"`
+	RemovePassword bool  `json:"remove_password"`
 }
 
 func (d *Directory) setAccount(ctx context.Context, in accountRequest) (Provisioned, error) {
+	if in.RemovePassword && in.Password != "" {
+		return Provisioned{}, control.Invalid(opProvision, "give either a password or --remove-password")
+	}
+
 	in.admin = in.Admin
+	in.removePassword = in.RemovePassword
+	in.NoPassword = in.NoPassword || in.RemovePassword
 	return d.provision(ctx, []Wanted{in.Wanted}, in.BulkOptions, false)
 }
 
@@ -221,6 +229,8 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 		change.Verifier, err = p.firstVerifier(&c, w.Password)
 	} else if w.Password != "" {
 		change.Verifier, err = p.nextVerifier(ctx, &c, w.Password)
+	} else if w.removePassword {
+		change.Verifier, err = p.voidVerifier(ctx, &c)
 	}
 	if err != nil {
 		return err
@@ -290,4 +300,15 @@ func (p *plan) nextVerifier(
 	}
 	c.Fields = append(c.Fields, "password")
 	return &v, nil
+}
+
+// voidVerifier returns a verifier that ends an account's password, or nil if it has none.
+func (p *plan) voidVerifier(ctx context.Context, c *Change) (*storage.Verifier, error) {
+	now, err := p.store.Credentials(ctx, c.Address)
+	if err != nil || auth.IsNoPassword(now.Verifier) {
+		return nil, err
+	}
+
+	c.Fields = append(c.Fields, "password=none")
+	return new(accountpart.VoidPassword(now.Verifier)), nil
 }

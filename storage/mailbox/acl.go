@@ -105,7 +105,13 @@ type Shared struct {
 
 	// AccountRights are its rights on the owner's later mailboxes; see [Store.ShareAccount].
 	AccountRights Rights
+	// HidesUse says not to show SpecialUse among the account's own mailboxes, where a client could file
+	// its user's mail in a colleague's Sent. It is false for single shares of earlier releases.
+	HidesUse bool
 }
+
+// hiddenUseLevel is the feature level from which a new share has [Shared.HidesUse].
+const hiddenUseLevel = 17
 
 // SharedMailboxes lists the mailboxes of other accounts that an account may see, by owner and name.
 func (s *Store) SharedMailboxes(
@@ -118,14 +124,15 @@ func (s *Store) SharedMailboxes(
 			return err
 		}
 		return c.Rows(`SELECT `+prefixed("m.", mailboxColumns)+`, o.address, group_concat(a.rights,
-			''), (SELECT rights FROM account_share WHERE account_id = o.id AND grantee_id = ?2) FROM acl a
+			''), (SELECT rights FROM account_share WHERE account_id = o.id AND grantee_id = ?2), min(a.hides_use) FROM acl a
 			JOIN mailbox m ON m.id = a.mailbox_id JOIN account o ON o.id = m.account_id
 			WHERE a.identifier IN (?1, 'anyone') AND m.account_id <> ?2 GROUP BY m.id
 			ORDER BY o.address, m.name`, func(st *sqlite.Stmt) bool {
 			rights, err := ParseRights(st.ColumnText(mailboxColumnCount + 1))
 			if err == nil && rights.Has(RightLookup) {
 				whole := Rights(st.ColumnText(mailboxColumnCount + 2))
-				out = append(out, Shared{scanMailbox(st), st.ColumnText(mailboxColumnCount), rights, whole})
+				hidesUse := whole != "" || st.ColumnBool(mailboxColumnCount+3)
+				out = append(out, Shared{scanMailbox(st), st.ColumnText(mailboxColumnCount), rights, whole, hidesUse})
 			}
 			return true
 		}, address, account)
@@ -187,11 +194,11 @@ func applySetRights(t *engine.Tx, b setRights) (any, error) {
 			b.Mailbox, b.Identifier)
 	} else {
 		var n int
-		n, err = t.DB.Exec(`INSERT INTO acl (mailbox_id, identifier, rights) SELECT ?1, ?2, ?3
+		n, err = t.DB.Exec(`INSERT INTO acl (mailbox_id, identifier, rights, hides_use) SELECT ?1, ?2, ?3, ?5
 			WHERE (SELECT count(*) FROM acl WHERE mailbox_id = ?1) < ?4 OR EXISTS (SELECT 1 FROM acl
 			WHERE mailbox_id = ?1 AND identifier = ?2)
 			ON CONFLICT DO UPDATE SET rights = excluded.rights`, b.Mailbox, b.Identifier,
-			string(rights), MaxGrants)
+			string(rights), MaxGrants, t.Level >= hiddenUseLevel)
 		if err == nil && n == 0 {
 			err = engine.Fail(op, engine.KindTooLarge,
 				fmt.Sprintf("a mailbox can have at most %d access control entries", MaxGrants))

@@ -97,7 +97,7 @@ func setAttributes(t *engine.Tx, e edit.Mailbox) error {
 	}
 	err = t.ExecAll([]string{
 		"UPDATE mailbox SET special_use = ?2 WHERE id = ?1",
-		"INSERT OR REPLACE INTO acl SELECT ?1, identifier, rights FROM acl WHERE mailbox_id = ?3",
+		"INSERT OR REPLACE INTO acl SELECT ?1, identifier, rights, hides_use FROM acl WHERE mailbox_id = ?3",
 	}, id, e.Use, e.Inherit)
 	if err != nil {
 		return err

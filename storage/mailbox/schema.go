@@ -103,6 +103,8 @@ var schema = []engine.Step{
 		`CREATE TABLE account_share (account_id INTEGER NOT NULL, grantee_id INTEGER NOT NULL, rights TEXT NOT NULL,
 		PRIMARY KEY (account_id, grantee_id)) STRICT, WITHOUT ROWID`,
 	}},
+	// See Shared.HidesUse.
+	{Version: 51, Piece: 10, SQL: []string{`ALTER TABLE acl ADD COLUMN hides_use INTEGER NOT NULL DEFAULT 0`}},
 }
 
 // hasRules is the condition that a row of account has rules.

@@ -28,8 +28,9 @@ func (c *call) mayName(address string) error {
 
 // accountView is the part of the result of account.show that the page shows.
 type accountView struct {
-	Entries []accountEntry
-	Logins  []struct {
+	NoPassword bool `json:"no_password"`
+	Entries    []accountEntry
+	Logins     []struct {
 		At                       time.Time
 		Service, Remote, Outcome string
 	}

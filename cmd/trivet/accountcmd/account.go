@@ -130,7 +130,8 @@ func (c accountCommands) accountAddCommand() *cobra.Command {
 // accountChange has the flags of 'account set', which include those of 'account add'.
 type accountChange struct {
 	manage.AccountRequest
-	Admin *bool `json:"admin" help:"may administer this system; =false takes that away"`
+	Admin          *bool `json:"admin" help:"may administer this system; =false takes that away"`
+	RemovePassword bool  `json:"remove_password" help:"end the password and its sessions, or create the account without one; app passwords stay"`
 }
 
 func (c accountCommands) setCommand() *cobra.Command {
@@ -155,7 +156,7 @@ func (c accountCommands) setCommand() *cobra.Command {
 	return cmd
 }
 
-// confirmChange fails if a node of an earlier release has ignored --admin, and warns as 'account disable' does.
+// confirmChange fails if a node of an earlier release has ignored a flag, and warns of what stays in effect.
 func (c accountCommands) confirmChange(cmd *cobra.Command, address string) error {
 	on := func(flag string) bool { return cmd.Flag(flag).Value.String() == "true" }
 	if on("dry-run") {
@@ -164,15 +165,24 @@ func (c accountCommands) confirmChange(cmd *cobra.Command, address string) error
 	if on("disabled") {
 		c.warnOfForwarding(cmd, address)
 	}
-	if !cmd.Flags().Changed("admin") {
+	if !cmd.Flags().Changed("admin") && !on("remove-password") && !on("no-password") {
 		return nil
 	}
 
 	view, err := c.view(cmd, address)
-	if err == nil && view.Admin != on("admin") {
-		err = errors.New("the node has ignored --admin, because it runs an older release; upgrade it")
+	const ignored = "the node has ignored %s, because it runs an older release; upgrade it"
+	switch {
+	case err != nil:
+		return err
+	case cmd.Flags().Changed("admin") && view.Admin != on("admin"):
+		return fmt.Errorf(ignored, "--admin")
+	case on("remove-password") && !view.NoPassword:
+		return fmt.Errorf(ignored, "--remove-password")
+	case on("no-password") && !view.NoPassword && !on("password-stdin"):
+		fmt.Fprintf(c.Err, "trivet: warning: --no-password is for new accounts; to end a password that %s has, "+
+			"give --remove-password\n", view.Address)
 	}
-	return err
+	return nil
 }
 
 func quotaOf(a storage.Account) string {

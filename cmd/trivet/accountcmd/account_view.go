@@ -90,6 +90,7 @@ func printView(w io.Writer, v accountpart.View) {
 		printSection(w, v, section)
 	}
 
+	fmt.Fprintf(w, "\nPassword: %s\n", yesOrNo(!v.NoPassword))
 	fmt.Fprintf(w, "\nRecent logins (second factor: %s)\n", yesOrNo(v.SecondFactor))
 	for _, l := range v.Logins {
 		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", l.At.Local().Format(time.DateTime), l.Service, l.Remote, l.Outcome)

@@ -38,9 +38,7 @@ func (s *Folders) Names() (*Names, error) {
 		return nil, err
 	}
 	for _, m := range shared {
-		// A client could file its user's own mail in a colleague's Sent. Mailboxes that are shared one
-		// by one keep the attributes that earlier releases gave them.
-		if m.AccountRights != "" {
+		if m.HidesUse {
 			m.SpecialUse = storage.UseNone
 		}
 

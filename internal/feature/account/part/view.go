@@ -11,6 +11,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/auth"
 	"trivet/internal/feature"
 	"trivet/storage"
 	"trivet/storage/engine"
@@ -25,6 +26,7 @@ type ViewRequest struct {
 // View is an account with all that concerns it.
 type View struct {
 	storage.Account
+	NoPassword   bool    `json:"no_password"`
 	SecondFactor bool    `json:"second_factor"`
 	Entries      []Entry `json:"entries"`
 	Logins       []Login `json:"logins"`
@@ -67,6 +69,7 @@ const maxLogins = 10
 // ViewOf returns the view of an account.
 func ViewOf(ctx context.Context, s *storage.Store, a storage.Account) (View, error) {
 	entries, entriesErr := entriesOf(ctx, s, a, feature.Sections...)
+	credentials, credentialsErr := s.Credentials(ctx, a.Address)
 	second, secondErr := s.SecondFactor(ctx, a.ID)
 	logins, err := feature.Query(ctx, s, `SELECT * FROM (SELECT max(at), service, remote, outcome,
 		row_number() OVER (PARTITION BY outcome ORDER BY max(at) DESC) AS n
@@ -75,7 +78,8 @@ func ViewOf(ctx context.Context, s *storage.Store, a storage.Account) (View, err
 			return Login{engine.Millis(st.ColumnInt64(0)), st.ColumnText(1), st.ColumnText(2), st.ColumnText(3)}
 		}, a.ID, int64(storage.JournalLogin), maxLogins)
 
-	return View{a, len(second.Factors) > 0, entries, logins}, cmp.Or(entriesErr, secondErr, err)
+	return View{a, auth.IsNoPassword(credentials.Verifier), len(second.Factors) > 0, entries, logins},
+		cmp.Or(entriesErr, credentialsErr, secondErr, err)
 }
 
 func entriesOf(ctx context.Context, s *storage.Store, a storage.Account, sections ...feature.Section) (all []Entry, _ error) {

@@ -1,0 +1,50 @@
+package mail
+
+import (
+	"strings"
+	"testing"
+
+	"trivet/test/internal/harness"
+)
+
+func TestSharedMailboxLosesItsPassword(t *testing.T) {
+	t.Parallel()
+	const info, sales = "info@" + domain, "sales@" + domain
+	n := harness.NewNode(t, "info")
+
+	for _, step := range []struct {
+		command, want string
+		opens         bool
+	}{
+		{"set " + info + " --no-password", "give --remove-password", true},
+		{"set " + info + " --remove-password --dry-run", "password=none", true},
+		{"show " + info, "Password: yes", true},
+		{"set " + info + " --remove-password", "password=none", false},
+		{"set " + info + " --remove-password", "1 unchanged", false},
+		{"show " + info, "Password: no", false},
+		{"set " + sales + " --remove-password", "create", false},
+		{"show " + sales, "Password: no", false},
+	} {
+		got := string(n.Plain(strings.Fields("account " + step.command)...))
+		if opens := n.IMAPOpens(info, password); !strings.Contains(got, step.want) || opens != step.opens {
+			t.Errorf("%s: got %q and a login: %t, want %q and %t", step.command, got, opens, step.want, step.opens)
+		}
+	}
+
+	_, err := n.Try(password, "account", "set", info, "--remove-password", "--password-stdin")
+	wantReply(t, err, "give either")
+}
+
+func TestSharedDraftsAreNotTheReadersDrafts(t *testing.T) {
+	t.Parallel()
+	n := harness.NewNode(t, "ann", "bob")
+	ann, bob := n.RawIMAP("ann"), n.RawIMAP("bob")
+	defer ann.Close()
+	defer bob.Close()
+
+	ann.Must("SETACL Drafts bob@" + domain + " lr")
+	got := string(bob.Command(`LIST "" *`))
+	if strings.Count(got, `\Drafts`) != 1 || !strings.Contains(got, "ann@"+domain+"/Drafts") {
+		t.Errorf(`got %s, want Ann's folder, and \Drafts only for Bob's`, got)
+	}
+}
