@@ -37,3 +37,17 @@ func TestTrialNamesChangesOfMail(t *testing.T) {
 		}
 	}
 }
+
+func TestTrialNamesRightsThatAForwardGave(t *testing.T) {
+	f, ctx := storagetest.NewFixture(t), t.Context()
+	ann, bob := f.AddAccount("ann@example.org").Address, f.AddAccount("bob@example.org").Address
+	f.Must(f.CreateGroup(ctx, storage.Group{Address: "all@example.org", Owner: bob, Members: []string{bob}, Senders: storage.SendersListed}))
+	f.Must(f.CreateGroup(ctx, storage.Group{Address: "board@example.org", Owner: bob, Members: []string{ann}, SendAs: true}))
+	f.Must(f.SetForward(ctx, storage.Forward{Address: ann, Targets: []string{"all@example.org"}}))
+	f.SetLevel(16)
+
+	want := []string{"board@example.org: the forward of ann@", "board@example.org: a member's forward to all@"}
+	if got, err := tryStored(ctx, f.Store); err != nil || !slices.EqualFunc(got, want, strings.Contains) {
+		t.Errorf("got %q (%v), want lines with %q", got, err, want)
+	}
+}

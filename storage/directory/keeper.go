@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"zombiezen.com/go/sqlite"
-
 	"trivet/internal/mail/route"
 	"trivet/storage/engine"
 )
@@ -39,7 +37,8 @@ func (s *Store) Keepers(ctx context.Context, address string, size int64) ([]Acco
 	return unfit, nil
 }
 
-// caretakers returns the accounts that an address stands for. With toOwner, a group stands for its owner.
+// caretakers returns the accounts that an address stands for, and the successors of those who have left. With
+// toOwner, a group stands for its owner.
 func (s *Store) caretakers(ctx context.Context, address string, toOwner bool) (all []Account, _ error) {
 	to, err := s.Resolve(ctx, address)
 	if err != nil && engine.KindOf(err) != engine.KindInvalid {
@@ -49,10 +48,9 @@ func (s *Store) caretakers(ctx context.Context, address string, toOwner bool) (a
 		return s.caretakers(ctx, to.Groups[0].Owner, false)
 	}
 
-	accounts, _ := to.Route.Until(func(s route.Step) bool { return toOwner && s.Kind == route.Group }).Members()
-	for _, step := range accounts {
-		found, err := engine.List(ctx, s.engine, "SELECT "+accountColumns+" FROM account WHERE id = ?",
-			func(st *sqlite.Stmt) Account { return scanAccount(st) }, step.Account)
+	last := func(s route.Step) bool { return s.Account != 0 && !s.Disabled || toOwner && s.Kind == route.Group }
+	for _, step := range to.Route.Until(last) {
+		found, err := engine.List(ctx, s.engine, "SELECT "+accountColumns+" FROM account WHERE id = ?", scanAccount, step.Account)
 		if err != nil {
 			return nil, err
 		}

@@ -137,7 +137,7 @@ func TestResolve(t *testing.T) {
 		directory.Forward{Address: bob.Address, Targets: []string{"ann@example.org"}}))
 	f.Must(f.SetForward(ctx,
 		directory.Forward{Address: ann.Address, Targets: []string{"bob@example.org"}}))
-	check("ann@example.org", "owners:ann") // a circle leads nowhere
+	check("ann@example.org", "ann,bob owners:ann") // a circle leads nowhere, so its accounts keep the mail
 	f.Must(f.SetForward(ctx, directory.Forward{Address: ann.Address}))
 	check("bob@example.org", "ann owners:bob")
 	if forwards, err := f.Forwards(ctx); err != nil || len(forwards) != 1 ||

@@ -91,3 +91,18 @@ func TestHeldCopyFollowsRenamingAndErasure(t *testing.T) {
 	}
 	f.Sound()
 }
+
+func TestFullRoomKeepsJunkFromNoMailbox(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	f.Must(holdCopy(f, 1, false))
+	f.Exec("UPDATE held_copy SET size = ?", held.MaxBytes)
+
+	d := f.Outbound(2, "ann@far.example")
+	d.Recipients = []int64{f.AddAccount("bob@example.org").ID}
+	d.Outbound.Recipients[0].Hold = held.Hold{For: "ann@example.org", Stored: true}
+	f.Must(storagetest.ErrorOf(f.Deliver(t.Context(), d)))
+
+	if got := heldCopies(f); len(got) != 2 || !got[0].Spare || got[1].Spare {
+		t.Errorf("got %+v, want a spare copy beside the first", got)
+	}
+}

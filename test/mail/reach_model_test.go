@@ -163,18 +163,39 @@ func (d reachDirectory) placesOf(person string) []string {
 
 			add(reachPostmaster)
 			for _, e := range end.path {
-				add(e.owner)
+				for _, owner := range d.ownersOf(e) {
+					add(owner)
+				}
 			}
 		}
 	}
 	return found
 }
 
+// ownersOf returns an entry's owner. An alias also belongs to its accounts, and what a leaver owned to the successor.
+func (d reachDirectory) ownersOf(e *reachEntry) []string {
+	owners := []string{e.owner}
+	for _, account := range d {
+		if account.kind == accountEntry && e.kind == aliasEntry && d.isMember(account.address, e) {
+			owners = append(owners, account.address)
+		}
+	}
+
+	for i := 0; i < len(owners); i++ {
+		if owner := d.entry(owners[i]); owner != nil && owner.left {
+			owners = append(owners, owner.targets...)
+		}
+	}
+	return owners
+}
+
 // ownersPlaces returns the places of the owners of all addresses on some paths.
 func (d reachDirectory) ownersPlaces(ends ...reachEnd) (all []string) {
 	for _, end := range ends {
 		for _, e := range end.path {
-			all = append(all, d.placesOf(e.owner)...)
+			for _, owner := range d.ownersOf(e) {
+				all = append(all, d.placesOf(owner)...)
+			}
 		}
 	}
 

@@ -215,7 +215,7 @@ func (j *letterJudge) checkSighting(s sighting) {
 	case slices.Contains(j.keepers(), s.place):
 	case !slices.ContainsFunc(j.accepted, reachEnd.fails) || !slices.Contains(j.placesOf(l.sender), s.place):
 		j.fail(ruleKept, "%s, want no report there", s)
-	case s.place == l.sender && !s.isFromPostfix():
+	case s.place == l.sender && l.proof != loggedIn:
 		for _, end := range j.accepted {
 			if undeliverable(end.address) && strings.Contains(s.text, end.address) {
 				j.fail(ruleKept, "the report to the sender names %s, want only %s", end.address, l.to)
@@ -226,7 +226,7 @@ func (j *letterJudge) checkSighting(s sighting) {
 
 func (j *letterJudge) checkCopy(s sighting) {
 	most := len(matching(j.accepted, func(e reachEnd) bool { return e.isDestination() && e.address == s.place }))
-	most *= 1 + len(matching(j.accepted, loopsByScript))
+	most *= 1 + len(matching(j.accepted, loopsAfresh))
 
 	switch {
 	case s.folder == "" && j.letter.junk && !j.released:
@@ -240,10 +240,10 @@ func (j *letterJudge) checkCopy(s sighting) {
 	}
 }
 
-// loopsByScript reports whether a redirect, which is resolved afresh, leads back to an address. That
-// address passes the letter on once more.
-func loopsByScript(end reachEnd) bool {
-	return end.kind == endsInLoop && slices.ContainsFunc(end.path, func(e *reachEntry) bool { return e.redirects })
+// loopsAfresh reports whether a redirect or a group, which is resolved afresh, leads back to an address.
+// That address passes the letter on once more.
+func loopsAfresh(end reachEnd) bool {
+	return end.kind == endsInLoop && slices.ContainsFunc(end.path, func(e *reachEntry) bool { return e.redirects || e.kind == groupEntry })
 }
 
 // redirectsInVain reports whether a script leads to an end that the letter reaches twice. A redirect

@@ -46,10 +46,6 @@ func (s sighting) isReport() bool { return !s.isCopy() }
 func (s sighting) hasText() bool  { return strings.Contains(s.text, letterText) }
 func (s sighting) inJunk() bool   { return strings.HasSuffix(s.folder, "Junk") }
 
-func (s sighting) isFromPostfix() bool {
-	return strings.Contains(s.header.Get("From"), smarthostDomain)
-}
-
 func (s sighting) String() string {
 	return fmt.Sprintf("%s has %q", strings.TrimSpace(s.place+" "+s.folder), s.header.Get("Subject"))
 }

@@ -169,6 +169,11 @@ func (c verdictCase) placesFor(r modelRecipient, released bool) []string {
 		outside = "sent " + r.target()
 	}
 
+	var shown []string // to the keeper
+	if keeper := map[string]string{"away": r.address(), "alias": "admin@" + domain}[r.kind]; keeper != "" && !isWanted && c.clamd != bad {
+		shown = []string{"Junk " + keeper}
+	}
+
 	switch {
 	case r.kind == "box" && isWanted:
 		all := []string{folder + r.address(), "hook " + r.address(), "table " + r.address(), "app " + r.address()}
@@ -181,9 +186,9 @@ func (c verdictCase) placesFor(r modelRecipient, released bool) []string {
 	case r.kind == "group":
 		return []string{folder + "member@" + r.policy + ".example", outside}
 	case r.kind == "away" && strings.HasPrefix(outside, "sent"):
-		return []string{outside, "table " + r.address()}
+		return append(shown, outside, "table "+r.address())
 	case r.kind == "alias", r.kind == "away", r.kind == "redirect" && isWanted:
-		return []string{outside}
+		return append(shown, outside)
 	case r.kind == "pass" && isWanted: // its script redirects to an account with the usual policy
 		return c.placesFor(modelRecipient{"from-" + r.policy, "usual"}, released)
 	}
