@@ -12,13 +12,17 @@ import (
 )
 
 // maxSessions limits the servers to which one attempt offers a message.
-const maxSessions = 5
+const maxSessions = 2
 
 // attempt sends a message on the worker's connection, and offers the deferred recipients to the next
 // servers (RFC 5321 section 5.1). It returns the results that are still to be recorded.
 func (w *worker) attempt(t *transaction) []storage.QueueResult {
 	for sessions := 1; ; sessions++ {
+		earlier := slices.Clone(t.replies)
 		c := w.transact(t)
+		if w.route.relay == nil && (sessions > 1 || c.server.pref > w.route.hosts[0].pref) {
+			t.deferRelayDenials(earlier)
+		}
 		if sessions > 1 {
 			w.drop() // the next message goes to the preferred server
 		}
@@ -29,7 +33,7 @@ func (w *worker) attempt(t *transaction) []storage.QueueResult {
 		}
 
 		mustStop := w.ctx.Err() != nil || w.q.fence() != nil
-		if mustStop || w.route.relay != nil && deferred.replies[0].throttles() {
+		if mustStop || slices.ContainsFunc(deferred.replies, w.route.throttles) {
 			return w.results(t, c)
 		}
 
@@ -41,6 +45,22 @@ func (w *worker) attempt(t *transaction) []storage.QueueResult {
 		if w.nextServer(t) != nil {
 			return w.results(t, c)
 		}
+	}
+}
+
+// deferRelayDenials keeps the recipients for whom a lesser host does not relay: it is misconfigured, and
+// knows nothing about them. earlier has the better host's replies, if that was reached.
+func (t *transaction) deferRelayDenials(earlier []reply) {
+	for i, r := range t.replies {
+		if !r.permanent() || !relayDenied.MatchString(r.String()) {
+			continue
+		}
+
+		better := "no session"
+		if i < len(earlier) {
+			better = earlier[i].String()
+		}
+		t.replies[i] = localReply(451, "4.4.0", "the preferred host: %s; this host: %s", better, r)
 	}
 }
 
@@ -91,6 +111,10 @@ func (w *worker) transact(t *transaction) *client {
 	var tried fallbacks
 	for w.fallBack(t, c, &tried) {
 		c = w.repeat(t, c)
+	}
+
+	if slices.ContainsFunc(t.replies, reply.positive) {
+		w.speedUp(time.Since(begun))
 	}
 
 	q.cfg.Observer.Transaction(time.Since(begun))
@@ -174,7 +198,7 @@ func (t *transaction) refusesContent() bool {
 }
 
 // results converts the replies that a connection has given. It also remembers that the destination
-// accepts mail, and slows down for a relay that asks for that.
+// accepts mail, and slows down if it asks for that.
 func (w *worker) results(t *transaction, c *client) (all []storage.QueueResult) {
 	now := w.q.cfg.Now()
 	if slices.ContainsFunc(t.replies, reply.positive) {
@@ -182,13 +206,13 @@ func (w *worker) results(t *transaction, c *client) (all []storage.QueueResult) 
 		w.q.hints.forget("suspect " + w.domain)
 	}
 
-	first := slices.IndexFunc(t.replies, reply.throttles)
+	first := slices.IndexFunc(t.replies, w.route.throttles)
 	throttled := first >= 0 && w.slowsDown(t.message, t.replies[first])
 	for i, r := range t.recipients {
 		switch response := t.replies[i]; {
 		case t.leftOver(response):
 			all = append(all, released(r, now))
-		case throttled && response.throttles():
+		case throttled && w.route.throttles(response):
 			all = append(all, released(r, now.Add(throttlePause)))
 		case w.route.relay != nil && response.blamesRoute():
 			all = append(all, w.result(r, "", routeFault(w.route.relay, response)))

@@ -144,7 +144,7 @@ func (w *worker) dial(tried addressSet) error {
 
 	response := replyOf(worst)
 	if relay := w.route.relay; relay != nil {
-		if response.throttles() {
+		if w.route.throttles(response) {
 			return worst
 		}
 		response = routeFault(relay, response)

@@ -38,7 +38,10 @@ func newHintCache(retries func() uint64) *hintCache {
 func (c *hintCache) put(key string, n hint) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.putLocked(key, n)
+}
 
+func (c *hintCache) putLocked(key string, n hint) {
 	if len(c.notes) >= maxHints {
 		for old := range c.notes { // evict an arbitrary half
 			delete(c.notes, old)
@@ -77,6 +80,23 @@ func (c *hintCache) pause(key string, until time.Time) { c.put(key, hint{until: 
 func (c *hintCache) paused(key string, now time.Time) bool {
 	_, ok := c.get(key, now)
 	return ok
+}
+
+// book takes the first free turn from now on in the timetable under key, unless that is over maxBooking ahead.
+func (c *hintCache) book(key string, now time.Time, length time.Duration) (turn time.Time, booked bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	turn = c.notes[key].until
+	switch ahead := turn.Sub(now); {
+	case ahead < 0, ahead > 2*maxBooking: // the latter: the clock was set back
+		turn = now
+	case ahead > maxBooking:
+		return turn, false
+	}
+
+	c.putLocked(key, hint{until: turn.Add(length)})
+	return turn, true
 }
 
 // failed records that a connection to host failed.

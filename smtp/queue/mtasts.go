@@ -188,6 +188,15 @@ func (q *Queue) policyOf(ctx context.Context, domain string) (stsPolicy, error) 
 	return fetched, nil
 }
 
+// ForbiddenHosts fetches a domain's MTA-STS policy, and returns the hosts to which it lets nobody deliver.
+func (q *Queue) ForbiddenHosts(ctx context.Context, domain string, hosts []string) ([]string, error) {
+	p, err := q.fetchPolicy(ctx, domain)
+	if err != nil || p.mode != "enforce" {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(hosts), p.allows), nil
+}
+
 // errPolicyInvalid means that a policy was fetched but cannot be used.
 var errPolicyInvalid = errors.New("the policy is invalid")
 

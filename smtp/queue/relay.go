@@ -58,12 +58,23 @@ func routeFault(relay *storage.QueueRoute, cause reply) reply {
 		direction, relay.Domain, relay.Host, relay.Port, cause)
 }
 
-// accountTrouble matches the replies with which relays refuse all mail of an account: it has not
-// logged in, may not relay, has used up its quota, or is suspended.
-var accountTrouble = lazyregexp.New(`(?i)^53[0458] |^5\d\d 5\.7\.(8|57|139|705|708) |SubmissionQuotaExceeded|` +
-	`authentication (is )?required|not authenticated|client host rejected: access denied|` +
-	`relay(ing)? (access )?(denied|not permitted)|unable to relay|` +
-	`(daily|hourly|monthly) ([a-z]+ ){0,3}(quota|limit)|sending (quota|limit)|credits exceeded|` +
+// noRelaying matches the words with which servers refuse a domain that is not theirs.
+const noRelaying = `relay(ing)? (access )?(denied|not (permitted|allowed)|prohibited)|` +
+	`(unable to|not permitted to|do not) relay|allowed rcpthosts`
+
+var relayDenied = lazyregexp.New(`(?i)` + noRelaying)
+
+// accountTrouble matches the replies with which relays refuse all mail of an account.
+var accountTrouble = lazyregexp.New(`(?i)` + noRelaying +
+	// It has not logged in, or is not recognized.
+	`|^53[0458] |^5\d\d 5\.7\.(8|57|64|139) |authentication (is )?required|not authenticated|invalid credentials|` +
+	`client host rejected: access denied|not authorized to perform|` +
+	// It has used up a quota, or the mailbox that keeps its sent mail is full.
+	`^5\d\d 5\.(1\.90|7\.23[236]) |Submission(\.Exception:)?(QuotaExceeded|MapiExceptionShutoffQuota)|` +
+	`(daily|hourly|monthly) ([a-z]+ ){0,3}(quota|limit)|(sending|relay) (quota|limit)|credits exceeded|` +
+	`exceeded .{0,40}(mails|messages|failures) per (hour|day|month)|` +
+	// It is suspended.
+	`^550 5\.2\.25[1-5] |^5\d\d 5\.7\.(50[123]|705|708|750) |OutboundSpamException|InvalidLicense|` +
 	`sending (is )?(paused|suspended|disabled)|bad outbound sender`)
 
 // blamesRoute reports whether a relay's reply is about the route's account, not about the message.

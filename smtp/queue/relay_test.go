@@ -112,6 +112,10 @@ func TestFaultOfARouteKeepsMailQueued(t *testing.T) {
 		"no relaying":  {"", "RCPT", "554 5.7.1 <bob@example.net>: Relay access denied"},
 		"Microsoft":    {"", "BDAT", "554 5.2.0 STOREDRV.Submission.Exception:SubmissionQuotaExceededException"},
 		"Google":       {"", "BDAT", "550 5.4.5 Daily user sending limit exceeded"},
+		"full mailbox": {"", "BDAT", "554 5.2.2 mailbox full; STOREDRV.Submission.Exception:QuotaExceededException"},
+		"after errors": {"", "MAIL", "550 5.2.251 Sender throttled"},
+		"new address":  {"", "MAIL", "550 5.7.1 Invalid credentials for relay"},
+		"cPanel":       {"", "RCPT", "550 Domain example.org has exceeded the max emails per hour (100/100) allowed"},
 		"Amazon":       {"", "BDAT", "454 Throttling failure: Daily message quota exceeded"},
 	} {
 		t.Run(name, func(t *testing.T) {

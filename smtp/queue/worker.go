@@ -50,6 +50,7 @@ type worker struct {
 	legs     map[routeOptions]*leg
 	*leg     // route of the current message
 	leased   bool
+	leasedAt time.Time                      // of the current lease
 	stopping bool                           // stop and leave the rest to other workers
 	messages map[int64]storage.QueueMessage // messages of the current lease
 }
@@ -84,6 +85,7 @@ func (w *worker) lease(most int) []storage.QueueRecipient {
 	}
 
 	clear(w.messages)
+	w.leasedAt = w.q.cfg.Now()
 	return recipients
 }
 
@@ -207,7 +209,13 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 		return w.deliverLocally(recipients), false
 	}
 
-	if !w.awaitTurn() {
+	if response, paused := q.hints.whyDown(w.route.paceKey(), now); paused {
+		return w.replyAll(recipients, response), false
+	}
+	if turn, later := w.bookTurn(m, recipients[0]); later {
+		return releaseAll(recipients, turn), false
+	}
+	if !w.keepPace() {
 		w.stopping = true
 		return releaseAll(recipients, now), false
 	}
@@ -235,7 +243,8 @@ func (w *worker) notAttempted(m storage.QueueMessage, recipients []storage.Queue
 		response = session.reply
 	}
 
-	if w.slowsDown(m, response) {
+	_, down := w.q.hints.whyDown(w.key, w.q.cfg.Now()) // and so paused already
+	if !down && w.slowsDown(m, response) {
 		return releaseAll(recipients, w.q.cfg.Now().Add(throttlePause))
 	}
 	return w.replyAll(recipients, response)

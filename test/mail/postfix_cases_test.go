@@ -41,6 +41,8 @@ func generateCase(seed uint64) *mailCase {
 	c := plainCase(seed)
 
 	switch kind := c.random.IntN(20); {
+	case kind < 1:
+		c.deferEverywhere()
 	case kind < 11:
 		c.generateDomain()
 		c.applyOne(contentTraits)
@@ -123,6 +125,12 @@ func (c *mailCase) generateDomain() {
 		h.servers[0].ipv6 = c.oneIn(4)
 		c.hosts = append(c.hosts, h)
 	}
+}
+
+// deferEverywhere gives the domain five hosts that read the message, and defer it.
+func (c *mailCase) deferEverywhere() {
+	replies := map[string]string{"END": c.trait("five hosts:", "451 4.3.0 Error", "421 4.7.28 Rate limited")}
+	c.hosts = slices.Repeat([]*farHost{{servers: []*farServer{{replies: replies}}}}, 5)
 }
 
 func (c *mailCase) generateServer(place string) *farServer {
@@ -285,6 +293,13 @@ var listedDifferences = []listedDifference{
 	{"a host refuses both EHLO and HELO", "delivered to mx2", func(_ *mailCase, s *farServer) {
 		s.replies["EHLO"] = "550 5.7.1 Go away"
 		s.replies["HELO"] = "550 5.7.1 Go away"
+	}},
+	{"a server asks for less", outcomeDeferred, func(c *mailCase, s *farServer) {
+		s.replies[oneOf(c, "MAIL", "RCPT", "END")] = "421 4.7.28 Rate limited"
+	}},
+	{"a lesser host refuses to relay", outcomeDeferred, func(c *mailCase, s *farServer) {
+		s.replies["RCPT"] = "450 Greylisted"
+		c.hosts[1].servers[0].replies["RCPT"] = "554 5.7.1 Relay access denied"
 	}},
 	{"NUL in the header", outcomeRefused, func(c *mailCase, _ *farServer) { c.header += "X-Name: a\x00\r\n" }},
 	{"a user's header has text between its fields", outcomeRefused, func(c *mailCase, _ *farServer) {

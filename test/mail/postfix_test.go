@@ -66,6 +66,7 @@ func TestBesidePostfix(t *testing.T) {
 		theirs.settle(t, world)
 
 		compareOutcomes(t, cases, ours, theirs)
+		compareTransmissions(t, world, cases, ours, theirs)
 	})
 }
 
@@ -90,6 +91,29 @@ func compareOutcomes(t *testing.T, cases []*mailCase, ours, theirs *comparedServ
 		}
 	}
 	t.Logf("%d cases; recipients: %v", len(cases), totals)
+}
+
+// compareTransmissions checks that Trivet sends a message no more often than Postfix. A listed difference
+// may use both sessions of an attempt.
+func compareTransmissions(t *testing.T, world *farWorld, cases []*mailCase, ours, theirs *comparedServer) {
+	world.mu.Lock()
+	defer world.mu.Unlock()
+
+	for _, c := range cases {
+		for _, to := range c.recipients {
+			got, most := world.transmissions[ours.name+" "+to], world.transmissions[theirs.name+" "+to]
+			switch {
+			case c.listed.row != "":
+				most = 2
+			case len(c.body) > 1000 || len(c.header) > 1000: // any refusal may be about a long line
+				most *= 2
+			}
+
+			if got > most {
+				t.Errorf("%s, %q: %d transmissions, want at most %d", to, c.traits, got, most)
+			}
+		}
+	}
 }
 
 // Each difference that the comparison allows has a row in the reference.
@@ -217,8 +241,8 @@ func trivetReport(n *harness.Node) (map[string]string, bool) {
 	return outcomes, true
 }
 
-// postfixSettings leave Postfix's workarounds at their defaults. They fix the order of addresses, let
-// it try as many as Trivet, and let it fall back to clear text once a message is a second old.
+// postfixSettings leave Postfix's workarounds at their defaults. They fix the order of addresses,
+// and let it fall back to clear text once a message is a second old.
 const postfixSettings = `inet_protocols = all
 smtp_bind_address =
 smtp_host_lookup = dns
@@ -231,7 +255,6 @@ in_flow_delay = 0
 smtpd_tls_security_level = may
 smtp_randomize_addresses = no
 smtp_address_preference = ipv6
-smtp_mx_session_limit = 5
 minimal_backoff_time = 1s
 queue_run_delay = 1h
 `

@@ -27,10 +27,11 @@ type farWorld struct {
 	certificate tls.Certificate
 	addresses   int // given out so far
 
-	mu       sync.Mutex
-	records  map[string][]dns.RR
-	failures map[string]int      // response codes, by "NAME TYPE"
-	arrivals map[string][]string // by "CLIENT RECIPIENT"
+	mu            sync.Mutex
+	records       map[string][]dns.RR
+	failures      map[string]int      // response codes, by "NAME TYPE"
+	arrivals      map[string][]string // by "CLIENT RECIPIENT"
+	transmissions map[string]int      // likewise; accepted or not
 }
 
 func newFarWorld(t *testing.T, network *harness.Network) *farWorld {
@@ -41,7 +42,7 @@ func newFarWorld(t *testing.T, network *harness.Network) *farWorld {
 		t.Fatal(err)
 	}
 	w := &farWorld{t: t, certificate: certificate, records: map[string][]dns.RR{},
-		failures: map[string]int{}, arrivals: map[string][]string{}}
+		failures: map[string]int{}, arrivals: map[string][]string{}, transmissions: map[string]int{}}
 
 	packets, err := net.ListenPacket("udp", harness.EnclaveHost+":53")
 	if err != nil {
@@ -367,10 +368,21 @@ func (s *farSession) end(step string, message []byte) {
 		}
 	}
 
+	if step == "END" { // a refusal of BDAT or of long lines rightly leads to another form
+		s.countTransmission()
+	}
 	if cmp.Or(s.replies[step], "250")[0] == '2' {
 		s.store(message)
 	}
 	s.reply(step, "250 2.0.0 Ok")
+}
+
+func (s *farSession) countTransmission() {
+	s.world.mu.Lock()
+	defer s.world.mu.Unlock()
+	for _, to := range s.recipients {
+		s.world.transmissions[s.client+" "+to]++
+	}
 }
 
 func (s *farSession) store(message []byte) {

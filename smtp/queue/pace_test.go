@@ -1,0 +1,132 @@
+package queue
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"trivet/internal/testkit/need"
+	"trivet/storage"
+	storedqueue "trivet/storage/queue"
+)
+
+// hosts gives example.net an MX host for each behaviour, in the order of preference.
+func (f *fixture) hosts(behaviours ...func(*remote)) (all []*remote) {
+	for i, behave := range behaviours {
+		name, address := fmt.Sprintf("mx%d.example.net", i), fmt.Sprint("192.0.2.", i+1)
+		f.zone.mx["example.net"] = append(f.zone.mx["example.net"], &net.MX{Host: name + ".", Pref: uint16(i)})
+		f.zone.a[name] = []netip.Addr{netip.MustParseAddr(address)}
+		all = append(all, f.remote(address, behave))
+	}
+	return all
+}
+
+// wantDeferred waits until all recipients have had an attempt, and checks how many are left.
+func (f *fixture) wantDeferred(count int, reply string) {
+	f.t.Helper()
+	f.wait("all attempts", func() bool {
+		return !slices.ContainsFunc(f.list(), func(e storage.QueueEntry) bool { return e.Attempts == 0 })
+	})
+
+	other := func(e storage.QueueEntry) bool { return e.Reply[0] != '4' || !strings.Contains(e.Reply, reply) }
+	if left := f.list(); len(left) != count || slices.ContainsFunc(left, other) {
+		f.t.Fatalf("the queue has %+v, want %d deferrals with %q", left, count, reply)
+	}
+}
+
+func TestReceiverThatAsksForLess(t *testing.T) {
+	need.FullRun(t)
+	t.Parallel()
+	f := newFixture(t)
+
+	var refused atomic.Int32
+	var relented atomic.Bool
+	limit := func(r *remote) {
+		r.final = func(received) string {
+			if relented.Load() {
+				return ""
+			}
+			refused.Add(1)
+			return "421 4.7.28 Unusual amounts of mail"
+		}
+	}
+	hosts := f.hosts(limit, limit, limit, limit, limit)
+	for range 40 {
+		f.send(sample, nil, "bob@example.net")
+	}
+
+	f.start()
+	f.wantDeferred(40, "4.7.28")
+	if refused.Load() != 5 || hosts[1].connected() > 0 {
+		t.Errorf("%d transmissions, and %d connections to the second host; want 5 and 0", refused.Load(), hosts[1].connected())
+	}
+
+	relented.Store(true)
+	f.clock.advance(2 * time.Minute)
+	f.wait("the end of the pause", func() bool { return len(hosts[0].got()) > 1 })
+}
+
+func TestLesserHostDoesNotOverruleADeferral(t *testing.T) {
+	greylists, denies := answering("RCPT", "450 Greylisted"), answering("RCPT", "554 5.7.1 Relay access denied")
+	for name, c := range map[string]struct {
+		hosts []func(*remote)
+		reply string
+	}{
+		"third":      {[]func(*remote){greylists, greylists, answering("RCPT", "550 Who?")}, "Greylisted"},
+		"second":     {[]func(*remote){greylists, denies}, "Greylisted"},
+		"no session": {[]func(*remote){answering("CONNECT", "421 Restarting"), denies}, "no session"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			f.hosts(c.hosts...)
+			f.send(sample, nil, "bob@example.net")
+
+			f.start()
+			f.wantDeferred(1, c.reply)
+		})
+	}
+}
+
+func TestOtherMailPassesATroubledAccount(t *testing.T) {
+	f := newFixture(t)
+	relay := f.smarthost(storage.QueueRoute{}, answering("RCPT TO:<bob", "550 5.7.1 Invalid credentials for relay"))
+	f.send(sample, nil, "bob@example.net")
+	f.send(sample, nil, "cyd@example.net")
+
+	f.start()
+	f.wait("the other message", func() bool { return len(relay.got()) == 1 && len(f.list()) == 1 })
+	f.wantDeferred(1, "the route for *")
+}
+
+func TestSendersTakeTurns(t *testing.T) {
+	need.FullRun(t)
+	for _, domains := range []int{1, 4, 60} {
+		t.Run(fmt.Sprint(domains, " domains"), func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			relay := f.smarthost(storage.QueueRoute{RouteOptions: storedqueue.RouteOptions{Connections: 3, Rate: 60}})
+			for i := range 60 {
+				f.send(sample, func(o *storage.Outbound) { o.Account = f.alice.ID }, fmt.Sprintf("x@d%d.example", i%domains))
+			}
+			for range 2 {
+				f.send(sample, func(o *storage.Outbound) { o.Sender = "bob@example.org" }, fmt.Sprintf("y@d%d.example", domains-1))
+			}
+
+			f.start()
+			const most = 20
+			bobs := func() int {
+				return len(slices.DeleteFunc(relay.got(), func(m received) bool { return !strings.Contains(m.mail, "bob@") }))
+			}
+			f.wait("Bob's turns", func() bool { return bobs() == 2 || len(relay.got()) >= most })
+			if bobs() != 2 {
+				t.Errorf("%d of the first %d messages are Bob's, want 2", bobs(), most)
+			}
+		})
+	}
+}
