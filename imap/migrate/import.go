@@ -92,6 +92,11 @@ func (im *importing) run(ctx context.Context) (err error) {
 			return fmt.Errorf("mailbox %q: %w", box.Name, err)
 		}
 	}
+	if im.options.DryRun {
+		if err := im.compareWithQuota(); err != nil {
+			return err
+		}
+	}
 	return im.mirrorDeletions()
 }
 

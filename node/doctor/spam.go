@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"trivet/node/health"
@@ -74,6 +75,9 @@ func clamdFinding(ctx context.Context, where string, now time.Time) health.Findi
 	defer cancel()
 	f := health.Finding{Check: health.Say("clamd", where), Status: health.OK}
 	clamd, err := threat.ParseClamd(where)
+	if err == nil { // it may tell its version, and yet fail every scan
+		_, err = clamd.Scan(ctx, strings.NewReader("A test of trivet doctor.\r\n"))
+	}
 	made := time.Time{}
 	if err == nil {
 		made, err = clamd.Signatures(ctx)

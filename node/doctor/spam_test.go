@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"bufio"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -15,8 +16,8 @@ import (
 	senders "trivet/spam/sender"
 )
 
-// fakeClamd answers VERSION with a line; with none it closes the connection.
-func fakeClamd(t *testing.T, reply string) string {
+// fakeClamd answers VERSION with a line; with none it closes the connection. It answers scans with verdict.
+func fakeClamd(t *testing.T, reply, verdict string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -29,8 +30,11 @@ func fakeClamd(t *testing.T, reply string) string {
 			if err != nil {
 				return
 			}
-			if command, err := bufio.NewReader(conn).ReadString(0); err == nil &&
-				command == "zVERSION\x00" && reply != "" {
+			switch command, _ := bufio.NewReader(conn).ReadString(0); {
+			case command == "zINSTREAM\x00":
+				conn.Write([]byte(verdict + "\x00"))
+				io.Copy(io.Discard, conn)
+			case command == "zVERSION\x00" && reply != "":
 				conn.Write([]byte(reply + "\x00"))
 			}
 			conn.Close()
@@ -52,11 +56,15 @@ func TestDoctorAsksClamd(t *testing.T) {
 		{"ClamAV 1.4.6", health.Warn, "does not say"},
 		{"", health.Fail, ""},
 	} {
-		f := clamdFinding(t.Context(), fakeClamd(t, test.reply), now)
+		f := clamdFinding(t.Context(), fakeClamd(t, test.reply, "stream: OK"), now)
 		if f.Status != test.status || !strings.Contains(f.Found.String(), test.says) ||
 			f.Status != health.OK && f.Advice.String() == "" {
 			t.Errorf("%q: %+v", test.reply, f)
 		}
+	}
+	broken := fakeClamd(t, "ClamAV 1.4.6/27480/Fri Dec 18 09:34:11 2026", "Can't create temporary file ERROR")
+	if f := clamdFinding(t.Context(), broken, now); f.Status != health.Fail {
+		t.Errorf("a clamd that cannot scan: %+v, want a failure", f)
 	}
 	gone := freeport.Addr(t)
 	if f := clamdFinding(t.Context(), gone, now); f.Status != health.Fail ||

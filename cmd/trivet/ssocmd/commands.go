@@ -54,9 +54,14 @@ func Commands(c *cli.Invocation) []*cobra.Command {
 	return []*cobra.Command{group}
 }
 
+const importFirst = "Mail for a person without an account is refused: create the accounts before the MX record moves, " +
+	"with 'trivet account import'."
+
 func printProviders(w io.Writer, all sso.Providers) {
 	fmt.Fprintln(w, "DOMAIN\tKIND\tSERVER\tCREATES ACCOUNTS\tRIGHTS")
+	creates := false
 	row := func(p sso.Policy, kind, server string) {
+		creates = creates || p.Create
 		fmt.Fprintf(w, "%s\t%s\t%s\t%t\t%s\n", p.Domain, kind, server, p.Create,
 			strings.Join(p.Rights, "; "))
 	}
@@ -65,6 +70,9 @@ func printProviders(w io.Writer, all sso.Providers) {
 	}
 	for _, p := range all.LDAP {
 		row(p.Policy, "ldap", p.URL)
+	}
+	if creates {
+		fmt.Fprintln(w, "\n"+importFirst)
 	}
 	for _, p := range all.Problems {
 		fmt.Fprintf(w, "\n%s: %s\nNext step: %s\n", p.Check, p.Found, p.Advice)
@@ -79,6 +87,7 @@ func printSynced(w io.Writer, s sso.Synced) {
 		fmt.Fprintln(w, "enabled", address)
 	}
 	fmt.Fprintln(w, "accounts checked:", s.Checked)
+	fmt.Fprintln(w, "The synchronization creates no accounts.", importFirst)
 }
 
 func printRegistered(w io.Writer, r sso.Registered) {
