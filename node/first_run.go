@@ -46,6 +46,7 @@ func (b setupBackend) CheckDomain(ctx context.Context, domain string) ([]web.Set
 			if r.Type+" "+r.Name == record.Record {
 				record.Name = strings.TrimSuffix(r.Name, ".")
 				record.Type = r.Type
+				record.Wait = r.Wait
 				record.Purpose = dnspurpose.Of(r.Type, r.Name, domain)
 				record.Values = append(record.Values, plainValue(r))
 			}

@@ -262,6 +262,7 @@ func (n *Node) makeParts() {
 	n.manifest = manifest.New(r, n.journal, n.operations)
 
 	n.outbound = outbound.New(r, n.metrics)
+	n.zones.ForbiddenHosts = n.outbound.ForbiddenHosts
 	n.calendars = calendars.New(r, calendars.Config{Journal: n.journal,
 		Submission: n.submission.Load, Remind: n.remind, Translate: n.translate})
 	n.reports = reports.New(r, n.outbound)

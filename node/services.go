@@ -112,6 +112,7 @@ func (n *Node) mailServices(open config.Listeners) ([]service, error) {
 	incoming.Secondary = n.outbound.Secondary
 	incoming.AskShared = n.outbound.AskShared
 	incoming.Gateways = n.Store.Gateways
+	incoming.GatewayDetails = n.outbound.GatewayDetails()
 	incoming.EndRetries = n.Store.EndRetries
 	smtpServer := smtp.New(incoming)
 	submission := n.submissionServer(authenticator)

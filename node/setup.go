@@ -11,7 +11,6 @@ import (
 	"trivet/node/certs"
 	"trivet/node/cluster"
 	"trivet/node/config"
-	"trivet/node/control"
 	"trivet/node/datadir"
 	"trivet/node/replica"
 	"trivet/node/zone"
@@ -100,7 +99,7 @@ func (n *Node) initializeCluster(ctx context.Context, first initialData) ([]zone
 		return nil, err
 	}
 
-	records, err := n.zones.Records(limited, control.Named{Name: first.domain})
+	records, err := n.zones.FirstRecords(limited, first.domain)
 	if err != nil || first.settings == "" {
 		return records, err
 	}

@@ -99,6 +99,9 @@ type Authenticity struct {
 
 	authors int    // the number of domains in From
 	sealer  string // domain of a trusted ARC sealer; set by Trust
+
+	unjudged string // why SPF says nothing about this message of a gateway
+	believed bool   // DMARC has passed only at a gateway
 }
 
 // Examine runs all checks on the complete message; their waits for the DNS overlap.

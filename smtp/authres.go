@@ -84,7 +84,7 @@ func (a *Authenticity) arcResult() string {
 
 func (a *Authenticity) dmarcResult() string {
 	note := a.DMARC.Reason
-	if a.DMARC.Record != nil && a.DMARC.Result != dmarc.Fail {
+	if a.DMARC.Record != nil && a.DMARC.Result != dmarc.Fail && !a.believed {
 		note = "p=" + string(a.DMARC.Policy)
 	}
 

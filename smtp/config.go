@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/mail/recorded"
 	"trivet/internal/mail/submit"
 	"trivet/spam"
 	"trivet/spf/dmarc"
@@ -46,6 +47,9 @@ type Config struct {
 	// Gateways, if set, returns the networks of gateways, whose mail is judged by the hop before
 	// them. It is called for every connection, so it must answer from memory.
 	Gateways func(ctx context.Context) ([]netip.Prefix, error)
+	// GatewayDetails, if set, knows more of the gateways than their networks. It is for Trivet's own
+	// packages, and may change.
+	GatewayDetails recorded.Gateways
 	// EndRetries, if set, is called with the id of a message without Message-ID once its client has
 	// gone on after the 250, or at once if it also lacks Received and Date. An equal message must then
 	// count as a new one.

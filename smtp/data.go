@@ -128,8 +128,9 @@ func (s *session) receive(b *body) (result *reply) {
 		}
 	}()
 
-	if r := s.lookBehindGateway(m); r != nil {
-		return r
+	way, refusal := s.lookBehindGateway(m)
+	if refusal != nil {
+		return refusal
 	}
 
 	if evidence != nil && b.checker.ChangesHeader() { // check the From that readers will see
@@ -140,8 +141,7 @@ func (s *session) receive(b *body) (result *reply) {
 	}
 
 	if evidence != nil {
-		var refusal *reply
-		if b.authenticity, refusal = s.verifySender(m, evidence); refusal != nil {
+		if b.authenticity, refusal = s.verifySender(m, evidence, way); refusal != nil {
 			return refusal
 		}
 	}

@@ -24,7 +24,7 @@ const maxOutageDelay = time.Hour
 
 // examine is [Evidence.Examine] with a deadline for each stage, so that no sender can use up the time of
 // the next: waiting for a slot, the independent checks, and DMARC's alignment.
-func (s *Server) examine(e *Evidence, o Origin, now time.Time) *Authenticity {
+func (s *Server) examine(e *Evidence, o Origin, way passage, now time.Time) *Authenticity {
 	v := s.cfg.Verification
 	limit := cmp.Or(v.Time, DefaultVerifyTime)
 
@@ -43,10 +43,12 @@ func (s *Server) examine(e *Evidence, o Origin, now time.Time) *Authenticity {
 	checking, cancel := context.WithTimeout(s.ctx, limit)
 	defer cancel()
 	a := e.gather(checking, v.Resolver, policies, o, now)
+	s.withholdSPF(a, e.from, way)
 
 	aligning, cancel := context.WithTimeout(s.ctx, limit)
 	defer cancel()
 	a.DMARC = e.dmarc(aligning, v.Resolver, a)
+	a.believe(way)
 	return a
 }
 

@@ -53,7 +53,7 @@ func (a *Authenticity) Proven() spam.Authentication {
 		DKIMAligned: a.DMARC.DKIMAligned,
 	}
 
-	if a.MailFrom != "" {
+	if a.MailFrom != "" && a.unjudged == "" {
 		out.SPF = string(a.SPF.Result)
 	}
 

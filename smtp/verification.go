@@ -142,13 +142,14 @@ const maxReplyText = 480
 
 // verifySender checks who sent a message from another server, records the result in m, and applies
 // the sender's DMARC policy. The reply is nil unless the message is refused.
-func (s *session) verifySender(m *submit.Message, e *Evidence) (*Authenticity, *reply) {
+func (s *session) verifySender(m *submit.Message, e *Evidence, way passage) (*Authenticity, *reply) {
 	v := s.server.cfg.Verification
 	hostname := s.server.cfg.Hostname
 	origin := Origin{IP: s.remote, Helo: s.helo, MailFrom: s.sender.Path.Unquoted(), Receiver: hostname}
 
-	a := s.server.examine(e, origin, m.Received())
+	a := s.server.examine(e, origin, way, m.Received())
 	decision := v.decide(s.server.ctx, a, s.server.log)
+	decision = s.server.decideBehindGateway(a, way, decision, m.Received())
 	if v.Observe != nil {
 		v.Observe(a, decision)
 	}

@@ -56,6 +56,7 @@ type SetupRecord struct {
 	Purpose    string
 	Name, Type string
 	Values     []SetupValue
+	Wait       Phrase // if set, what must happen before the record is published
 }
 
 // SetupValue is a record's value without quotes, as DNS providers' forms expect it.

@@ -23,6 +23,7 @@ import (
 	"trivet/node/calendars"
 	"trivet/node/control"
 	"trivet/node/fetching"
+	"trivet/node/outbound"
 	"trivet/node/sso"
 	"trivet/node/zone"
 	"trivet/spam/sender"
@@ -81,6 +82,7 @@ var creatables = map[string]creatable{
 		map[string]string{"* set": "'add' renews the login, and tries it", "* file": hasSecret, "password-stdin show": isSecret,
 			"new-only show": "it concerns only the first run", "oauth page": "the page signs in at the provider"}},
 	"forward": {storage.Forward{}, "admin/templates/account.html", "settingsForward", nil, nil},
+	"gateway": {outbound.Gateway{}, "admin/templates/relay.html", "", nil, map[string]string{"* set": addsAgain, "* file": outOfScope}},
 	"group":   {storage.Group{}, "admin/templates/group.html", "settingsGroup", map[string]string{"allow": "listed"}, nil},
 	"route": {storage.QueueRoute{}, "admin/templates/routes.html", "", map[string]string{"share": "of", "implicit-tls": "tls"},
 		map[string]string{"* file": hasSecret, "password-stdin show": isSecret, "oauth show": isSecret, "check show": isOption}},

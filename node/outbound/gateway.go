@@ -4,48 +4,89 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/submit"
 	"trivet/node/control"
+	"trivet/storage/queue"
 )
 
-// Gateway is the address or network of a trusted server in front of this one.
+// Gateway is a trusted server in front of this one.
 type Gateway struct {
-	Network string `json:"network"`
+	Network string `json:"network"` // an address, a network, or the name of a provider's SPF record
+	Results string `json:"results,omitempty" help:"believe the Authentication-Results that its inbound hop writes under this name"`
 }
 
 func (s *Sender) gatewayOperations() map[string]control.Operation {
-	add := func(ctx context.Context, in Gateway) (Gateway, error) { return s.setGateway(ctx, in.Network, true) }
-	remove := func(ctx context.Context, network string) error {
-		_, err := s.setGateway(ctx, network, false)
-		return err
-	}
-
 	return map[string]control.Operation{
-		"gateway.add":    control.Op(add),
+		"gateway.add":    control.Op(s.addGateway),
 		"gateway.list":   control.Op(s.listGateways),
-		"gateway.remove": control.Op(control.Removing(remove)),
+		"gateway.remove": control.Op(control.Removing(s.removeGateway)),
 	}
 }
 
-func (s *Sender) setGateway(ctx context.Context, text string, trusted bool) (Gateway, error) {
+var (
+	spfName     = lazyregexp.New(`^([\w-]{1,63}\.){1,9}[a-z][\w-]{1,62}$`)
+	resultsName = lazyregexp.New(`^[\w.-]{0,253}$`)
+)
+
+// parseGateway returns the gateway that a text names. A provider has no networks yet.
+func parseGateway(text string) (queue.Gateway, error) {
+	if name := strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(text), "include:"), "."); spfName.MatchString(name) {
+		return queue.Gateway{Name: name}, nil
+	}
+
+	network, valid := parseNetwork(text)
+	if !valid {
+		return queue.Gateway{}, control.Invalid("gateway", "%q is neither an address such as 192.0.2.7 nor a network such as "+
+			"192.0.2.0/24, nor an SPF name such as _spf.google.com", text)
+	}
+	return queue.Gateway{Name: network.String(), Networks: []netip.Prefix{network}}, nil
+}
+
+func parseNetwork(text string) (_ netip.Prefix, valid bool) {
 	network, _ := netip.ParsePrefix(text)
 	if ip, err := netip.ParseAddr(text); err == nil {
 		network = netip.PrefixFrom(ip.Unmap(), ip.Unmap().BitLen())
 	}
-	if !network.IsValid() || network.Addr().Is4In6() {
-		return Gateway{}, control.Invalid("gateway", "%q is neither an address such as 192.0.2.7 nor a network such as 192.0.2.0/24", text)
+	return network.Masked(), network.IsValid() && !network.Addr().Is4In6()
+}
+
+func (s *Sender) addGateway(ctx context.Context, in Gateway) (Gateway, error) {
+	g, err := parseGateway(in.Network)
+	if err != nil {
+		return Gateway{}, err
 	}
 
-	return Gateway{network.Masked().String()}, s.Store.SetGateway(ctx, network, trusted)
+	g.Results = strings.ToLower(in.Results)
+	if !resultsName.MatchString(g.Results) {
+		return Gateway{}, control.Invalid("gateway", "%q is not the first word of an Authentication-Results field, "+
+			"such as mx.google.com", in.Results)
+	}
+
+	if g.IsProvider() {
+		if g.Networks, err = s.providerNetworks(ctx, g.Name); err != nil {
+			return Gateway{}, control.Invalid("gateway", "%v; give the name that the provider has you include in SPF, or an address", err)
+		}
+	}
+	return Gateway{g.Name, g.Results}, s.Store.PutGateway(ctx, g)
+}
+
+func (s *Sender) removeGateway(ctx context.Context, text string) error {
+	g, err := parseGateway(text)
+	if err != nil {
+		return err
+	}
+	return s.Store.RemoveGateway(ctx, g.Name)
 }
 
 func (s *Sender) listGateways(ctx context.Context, _ control.Nothing) ([]Gateway, error) {
-	networks, err := s.Store.Gateways(ctx)
+	all, err := s.Store.ListGateways(ctx)
 	list := []Gateway{}
-	for _, network := range networks {
-		list = append(list, Gateway{network.String()})
+	for _, g := range all {
+		list = append(list, Gateway{g.Name, g.Results})
 	}
 	return list, err
 }

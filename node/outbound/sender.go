@@ -2,6 +2,7 @@ package outbound
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"slices"
@@ -35,6 +36,7 @@ type Sender struct {
 	sending  atomic.Pointer[queue.Queue]
 	searches chan struct{} // a slot for each running search of traces
 	tokens   sync.Mutex    // a refresh token may be good for one request only
+	unknown  unknownClient
 }
 
 // New returns a sender whose queue starts with [Sender.Run].
@@ -59,11 +61,19 @@ func (s *Sender) Feature(receiving func() smtp.Config) feature.Part {
 		Reads:      []string{"gateway.list", "queue.list", "queue.show", "route.list", "secondary.list", "trace"},
 		Changes: []string{"gateway.add", "gateway.remove",
 			"queue.change", "route.remove", "route.set", "secondary.add", "secondary.remove"},
-		Jobs: feature.Loop("deliver queued mail", work.Requested, func(ctx context.Context) {
-			s.Run(ctx, receiving())
-		}),
+		Jobs: func() []work.Job {
+			deliver := func(ctx context.Context) { s.Run(ctx, receiving()) }
+			return []work.Job{
+				{Name: "deliver queued mail", Effect: work.Requested, EveryNode: true, Run: work.Func(deliver)},
+				{Name: "update the networks of gateways", Effect: work.Requested, Every: providersEvery, Run: s.refreshProviders},
+			}
+		},
+		Findings: []feature.Check{
+			{Topic: health.Setup, Run: s.providerFindings},
+			{Topic: health.Spam, Scope: feature.Machine, Run: s.unknownClientFindings},
+		},
 		Holds: []gate.Hold{{List: s.waiting, Activate: s.decideInherited}, {List: s.stoppedMessages}},
-		None:  feature.Pages | feature.Findings,
+		None:  feature.Pages,
 	}
 }
 
@@ -193,6 +203,15 @@ func (r queueResolver) LookupTLSA(ctx context.Context, name string) ([]queue.TLS
 
 // Queue returns the running queue, or nil before it has started.
 func (s *Sender) Queue() *queue.Queue { return s.sending.Load() }
+
+// ForbiddenHosts implements [zone.Zones.ForbiddenHosts].
+func (s *Sender) ForbiddenHosts(ctx context.Context, domain string, hosts []string) ([]string, error) {
+	q := s.Queue()
+	if q == nil {
+		return nil, errors.New("this node does not send yet")
+	}
+	return q.ForbiddenHosts(ctx, domain, hosts)
+}
 
 // Operations returns the operations on the queue, routes, gateways and secondary domains.
 func (s *Sender) Operations() map[string]control.Operation {

@@ -72,8 +72,12 @@ func (c *zoneCheck) checkGroup(ctx context.Context, group []Record) health.Findi
 	if first.Zone == reverseZone {
 		f.Advice = health.Say("publish-reverse")
 	}
+	comment := ""
+	if first.waits() {
+		f.Advice, comment = first.Wait, ";"
+	}
 	for _, r := range group {
-		f.Paste = append(f.Paste, r.line())
+		f.Paste = append(f.Paste, comment+r.line())
 	}
 	return f
 }
@@ -120,7 +124,7 @@ func checkMX(ctx context.Context, c *zoneCheck, group []Record) (health.Status, 
 	want := cluster.HostNames(c.p.Hosts)
 	var ours, others []string
 	for _, mx := range found {
-		name := strings.ToLower(strings.TrimSuffix(mx.Host, "."))
+		name := hostName(mx.Host)
 		if slices.Contains(want, name) {
 			ours = append(ours, name)
 		} else {
@@ -130,10 +134,14 @@ func checkMX(ctx context.Context, c *zoneCheck, group []Record) (health.Status, 
 	switch lacking := without(want, ours); {
 	case len(found) == 1 && found[0].Host == ".":
 		return health.Fail, health.Say("mx-null")
+	case len(ours) == 0 && c.p.mxIsElsewhere() && !c.p.mailIsElsewhere():
+		return health.OK, health.Say("mx-through", health.Listed(others))
+	case len(ours) == 0 && len(c.p.Gateways) > 0:
+		return health.Warn, health.Say("mx-maybe-gateway", health.Listed(others))
 	case len(ours) == 0:
 		return health.Fail, health.Say("mx-elsewhere", health.Listed(others))
-	case len(others) > 0:
-		return health.Warn, health.Say("mx-others", health.Listed(others))
+	case len(c.p.strangeMX) > 0:
+		return health.Warn, health.Say("mx-others", health.Listed(c.p.strangeMX))
 	case len(lacking) > 0:
 		return health.Warn, health.Say("mx-lacks", health.Listed(lacking))
 	}

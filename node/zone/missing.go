@@ -65,7 +65,7 @@ func (z *Zones) checkNodeRecords(ctx context.Context, domains []storage.Domain) 
 	out := missingRecords{Unchecked: len(domains)}
 	seen := map[string]bool{} // the nodes' own records recur for each domain
 	for _, d := range domains[:min(len(domains), missingDomains)] {
-		p, err := z.publication(ctx, d.Name)
+		p, err := z.advice(ctx, d.Name)
 		if err != nil {
 			return out, err
 		}

@@ -76,6 +76,8 @@ func purposeOf(r dnsprovider.Record) string {
 type group struct {
 	name, purpose string
 	wanted        []dnsprovider.Record
+	wait          web.Phrase // see Record
+	adopted       bool
 }
 
 // contests reports whether a present record competes with the group or excludes it. An address of a
@@ -89,9 +91,9 @@ func (g group) contests(r dnsprovider.Record) bool {
 }
 
 // planner compares the records that a domain needs with those in its zones. It removes only owned
-// records and those that the administrator names, and it adds none that would divert or endanger
-// the mail of another provider.
+// records and those that the administrator names, and it adds none that must wait.
 type planner struct {
+	advice    publication
 	domain    string
 	hosts     []string
 	service   string   // the service name, or ""
@@ -106,13 +108,12 @@ type planner struct {
 	steps       []Step
 	accounted   []dnsprovider.Record // the present records that have a step
 	replaceable []string
-	mailIsHere  bool // an MX record will name a node
-	foreignMX   bool // an MX record will name another server
-	foreignSTS  bool // another server will serve the MTA-STS policy
+	mxObstacle  web.Phrase // why the MX records are not replaced as asked
+	foreignSTS  bool       // another server will serve the MTA-STS policy
 }
 
 func newPlanner(p publication, owned []dnsprovider.Record, replace []string, d Lookups) *planner {
-	planner := &planner{domain: p.Domain, hosts: cluster.HostNames(p.Hosts), records: p.records(),
+	planner := &planner{advice: p, domain: p.Domain, hosts: cluster.HostNames(p.Hosts), records: p.records(),
 		service: p.Service, withdrawn: p.Withdrawn, owned: owned, dns: d}
 	for _, name := range replace {
 		planner.replace = append(planner.replace, strings.ToLower(strings.TrimSuffix(name, ".")))
@@ -170,8 +171,9 @@ func (p *planner) run(ctx context.Context) error {
 	p.owned = slices.DeleteFunc(slices.Clone(p.owned), func(r dnsprovider.Record) bool {
 		return slices.Contains(p.managed, r.Name) && !r.In(p.present) && !p.isWithdrawn(r)
 	})
+	p.adapt(ctx)
 	for _, g := range p.groups() {
-		p.planGroup(ctx, g)
+		p.planGroup(g)
 	}
 	for _, r := range slices.Clone(p.present) {
 		if r.In(p.owned) && !r.In(p.accounted) {
@@ -190,9 +192,35 @@ func (p *planner) run(ctx context.Context) error {
 	return nil
 }
 
-// groups returns the records that can be published, and adds a step for each other one. MX comes
-// first and the MTA-STS record last, because the other groups depend on the former, and the latter
-// on the others.
+// adapt fits the records to the zone, less those that the plan replaces.
+func (p *planner) adapt(ctx context.Context) {
+	replacesMX := p.mayReplace(replaceMX)
+	switch {
+	case replacesMX && !p.hostsResolve(ctx):
+		p.mxObstacle, replacesMX = reason("no-address"), false
+	case replacesMX && p.advice.forbidsNodes():
+		p.mxObstacle, replacesMX = reason("forbidden"), false
+	}
+
+	var staying []dnsprovider.Record
+	for _, r := range p.present {
+		switch purpose := purposeOf(r); {
+		case purpose == purposeMX && (replacesMX || r.In(p.owned)):
+			r.Value = "10 " + p.hosts[0]
+		case purpose == purposeSPF && r.In(p.owned), purpose == purposeDMARC && slices.Contains(p.replace, r.Name):
+			continue
+		}
+		staying = append(staying, r)
+	}
+
+	today := surveyOf(p.domain, staying)
+	today.forbidden = p.advice.today.forbidden
+	p.advice.adapt(ctx, p.dns, today)
+	p.records = p.advice.records()
+}
+
+// groups returns the records that can be published, and adds a step for each other one. The MTA-STS
+// record comes last, because it depends on the others.
 func (p *planner) groups() []group {
 	var groups []group
 	for _, record := range p.records {
@@ -205,11 +233,12 @@ func (p *planner) groups() []group {
 			return g.name == r.Name && g.purpose == purposeOf(r)
 		})
 		if i < 0 {
-			i, groups = len(groups), append(groups, group{name: r.Name, purpose: purposeOf(r)})
+			i, groups = len(groups), append(groups, group{name: r.Name, purpose: purposeOf(r),
+				wait: record.Wait, adopted: record.adopted})
 		}
 		groups[i].wanted = append(groups[i].wanted, r)
 	}
-	rank := map[string]int{purposeMX: -1, purposeSTS: 1}
+	rank := map[string]int{purposeSTS: 1}
 	slices.SortStableFunc(groups, func(a, b group) int { return rank[a.purpose] - rank[b.purpose] })
 	return groups
 }
@@ -275,17 +304,17 @@ func (p *planner) compare(g group) comparison {
 	return c
 }
 
-func (p *planner) planGroup(ctx context.Context, g group) {
+func (p *planner) planGroup(g group) {
 	c, first := p.compare(g), len(p.steps)
 	for _, r := range c.right {
 		// An address may serve more than mail, so it is owned only if Trivet added it.
-		p.step(actionPresent, r, "").claimed = r.Type != "A" && r.Type != "AAAA"
+		p.step(actionPresent, r, "").claimed = r.Type != "A" && r.Type != "AAAA" && !g.adopted
 	}
 	switch {
 	case g.purpose == purposeMX:
-		p.planMX(ctx, c)
+		p.planMX(g, c)
 	case g.purpose == purposeSPF && g.name == p.domain:
-		p.planSPF(ctx, g, c)
+		p.planSPF(g, c)
 	default:
 		p.planOther(g, c)
 	}
@@ -296,23 +325,40 @@ func (p *planner) planGroup(ctx context.Context, g group) {
 	}
 }
 
-// planMX adds the nodes' MX records, unless the domain's mail goes only to other servers.
-func (p *planner) planMX(ctx context.Context, c comparison) {
-	replace, why := p.mayReplace(replaceMX), "other-mx"
-	if replace && len(c.foreign) > 0 && !p.hostsResolve(ctx) {
-		replace, why = false, "no-address"
-	}
-	p.mailIsHere = replace || len(c.foreign) == 0 || len(c.right)+len(c.stale) > 0
-	p.foreignMX = !replace && len(c.foreign) > 0
-	switch {
-	case replace:
+// planMX adds the nodes' MX records unless they must wait, and removes the others only on request.
+func (p *planner) planMX(g group, c comparison) {
+	if slices.Contains(p.replace, replaceMX) && p.mxObstacle.Key == "" {
 		p.update(c, c.foreign)
-	case p.mailIsHere:
-		p.keep(c.foreign, replaceMX)
+		return
+	}
+
+	p.keep(c.foreign, replaceMX)
+	switch {
+	case g.wait.Key == "":
 		p.update(c, nil)
+	case p.mxObstacle.Key != "":
+		p.hold(c, p.mxObstacle)
 	default:
-		p.keep(c.foreign, replaceMX)
-		p.hold(c, why)
+		p.hold(c, g.wait)
+	}
+}
+
+// planSPF plans the domain's SPF record. One that is not Trivet's is only extended.
+func (p *planner) planSPF(g group, c comparison) {
+	switch {
+	case g.wait.Key != "":
+		p.keep(c.foreign, "")
+		p.hold(c, g.wait)
+	case len(c.foreign) == 0:
+		p.update(c, nil)
+	case len(c.foreign)+len(c.right)+len(c.stale) > 1 || c.foreign[0].Type != "TXT":
+		p.keep(c.foreign, "")
+		p.hold(c, reason("conflict"))
+	default:
+		extended := c.foreign[0]
+		extended.Value = g.wanted[0].Value
+		p.remove(c.foreign[0], "spf-extended")
+		p.step(actionAdd, extended, "spf-extended")
 	}
 }
 
@@ -339,7 +385,6 @@ func (p *planner) planOther(g group, c comparison) {
 	}
 	replace := name != "" && p.mayReplace(name)
 	policy := slices.Contains([]string{purposeSPF, purposeDMARC, purposeTLSRPT}, g.purpose)
-	harmless := g.purpose == purposeDKIM || p.isOurs(g.name)
 	switch {
 	case len(c.foreign) > 0 && !replace:
 		p.keep(c.foreign, name)
@@ -347,28 +392,23 @@ func (p *planner) planOther(g group, c comparison) {
 		if policy { // the domain's own choice stands in for Trivet's
 			c.missing = nil
 		}
-		p.hold(c, "conflict")
-	case !p.mailIsHere && !harmless && !replace:
-		p.hold(c, "mail-elsewhere")
-	case g.purpose == purposeSTS && (p.foreignMX || p.foreignSTS):
+		p.hold(c, reason("conflict"))
+	case g.wait.Key != "" && !replace:
+		p.hold(c, g.wait)
+	case g.purpose == purposeSTS && p.foreignSTS:
 		p.keep(c.foreign, "")
-		p.hold(c, "sts")
+		p.hold(c, reason("sts"))
 	default:
 		p.update(c, c.foreign)
 	}
 }
 
-// isOurs reports whether name is the host name of a node or the service.
-func (p *planner) isOurs(name string) bool {
-	return slices.Contains(p.hosts, name) || p.service != "" && name == p.service
-}
-
 // leadHere reports whether all of records name a node or the service, or one of their addresses.
 func (p *planner) leadHere(records []dnsprovider.Record) bool {
 	return !slices.ContainsFunc(records, func(r dnsprovider.Record) bool {
-		return !p.isOurs(strings.TrimSuffix(r.Value, ".")) &&
+		return !p.advice.isOurs(strings.TrimSuffix(r.Value, ".")) &&
 			!slices.ContainsFunc(p.present, func(address dnsprovider.Record) bool {
-				return p.isOurs(address.Name) && address.Value == r.Value
+				return p.advice.isOurs(address.Name) && address.Value == r.Value
 			})
 	})
 }
@@ -402,10 +442,11 @@ func (p *planner) isWithdrawn(r dnsprovider.Record) bool {
 }
 
 // hold leaves a group as it is.
-func (p *planner) hold(c comparison, why string) {
+func (p *planner) hold(c comparison, why web.Phrase) {
 	p.accounted = append(p.accounted, c.stale...)
 	for _, r := range c.missing {
-		p.step(actionHold, r, why)
+		s := p.step(actionHold, r, "")
+		s.Why, s.Reason = why, why.String()
 	}
 }
 
@@ -423,10 +464,10 @@ func (p *planner) remove(r dnsprovider.Record, why string) *Step {
 }
 
 // step appends a step and returns it. why is the last part of a key in the messages, or "".
-func (p *planner) step(action string, r dnsprovider.Record, why string, args ...any) *Step {
+func (p *planner) step(action string, r dnsprovider.Record, why string) *Step {
 	s := Step{Action: action, Name: r.Name, Type: r.Type, Value: r.Value, record: r}
 	if why != "" {
-		s.Why = web.NewPhrase("publish.why-"+why, args...)
+		s.Why = reason(why)
 		s.Reason = s.Why.String()
 	}
 	p.steps, p.accounted = append(p.steps, s), append(p.accounted, r)

@@ -1,6 +1,7 @@
 package zone
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -59,7 +60,7 @@ func TestPlans(t *testing.T) {
 		"moving to a host without an address": {replace: "mx", behindNAT: true,
 			present: []string{oldMX}, want: []string{"hold " + ourMX, "manual mail A"}},
 		"a backup MX": {present: []string{"@ MX 5 mail.example.org.", oldMX},
-			want: []string{"present @ MX 5", "keep " + oldMX, "hold _mta-sts", "add _dmarc"},
+			want: []string{"present @ MX 5", "keep " + oldMX, "add _mta-sts", "add _dmarc"},
 			not:  []string{"add @ MX"}},
 		"own policies": {present: []string{"_dmarc TXT v=DMARC1; p=reject", "mail TXT v=spf1 ip4:1.2.3.4",
 			"@ TXT v=spf1 +mx include:old.example -all", "_smtp._tls CNAME reports.example."},
@@ -121,12 +122,10 @@ func FuzzSPFIsOnlyExtended(f *testing.F) {
 	f.Add("include:old.example ~all")
 	f.Add("-mx  redirect=%{d}.example")
 	f.Fuzz(func(t *testing.T, terms string) {
-		p := &planner{hosts: []string{"mail.example.org"}, mailIsHere: true, dns: includes{}}
-		p.extendSPF(t.Context(), zoneOf("@ TXT v=spf1 " + terms)[0], "v=spf1 mx -all")
-		for _, s := range p.steps {
-			if !strings.HasSuffix(s.Value, " "+terms) {
-				t.Errorf("%s %q", s.Action, s.Value)
-			}
+		p := twoNodes()
+		p.adapt(t.Context(), includes{}, survey{spf: []string{"v=spf1 " + terms}})
+		if got := cmp.Or(p.spf.extended, p.newSPF()); !strings.HasSuffix(got, " "+terms) {
+			t.Errorf("got %q, want it to end in %q", got, terms)
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/printable"
 	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/node/health"
@@ -15,16 +16,16 @@ import (
 	"trivet/web"
 )
 
-// texts returns the TXT records of name that begin with version, ignoring case.
-func (c *zoneCheck) texts(ctx context.Context, name, version string) ([]string, error) {
-	all, err := c.dns.LookupTXT(ctx, strings.TrimSuffix(name, "."))
+// lookUpTexts returns the TXT records of name that begin with version, ignoring case.
+func lookUpTexts(ctx context.Context, d Lookups, name, version string) ([]string, error) {
+	all, err := d.LookupTXT(ctx, strings.TrimSuffix(name, "."))
 	if err != nil && !IsNotFound(err) {
 		return nil, err
 	}
 	var found []string
 	for _, text := range all {
 		if len(text) >= len(version) && strings.EqualFold(text[:len(version)], version) {
-			found = append(found, text)
+			found = append(found, printable.ASCII(text))
 		}
 	}
 	return found, nil
@@ -35,7 +36,7 @@ func (c *zoneCheck) texts(ctx context.Context, name, version string) ([]string, 
 func (c *zoneCheck) only(
 	ctx context.Context, name, version string, absent health.Status,
 ) (text string, status health.Status, why web.Phrase) {
-	found, err := c.texts(ctx, name, version)
+	found, err := lookUpTexts(ctx, c.dns, name, version)
 	switch {
 	case err != nil:
 		return "", health.Warn, health.Say("dns-silent", err)
@@ -58,6 +59,15 @@ func checkSPF(ctx context.Context, c *zoneCheck, group []Record) (health.Status,
 	if status != health.OK {
 		return status, why
 	}
+
+	status, why = c.nodesMaySend(ctx, domain, text)
+	if status == health.OK && domain == c.p.Domain && c.p.Shared != nil && len(c.p.spf.lacking) > 0 {
+		return health.Warn, health.Say("spf-shared", strings.Join(c.p.spf.lacking, " "))
+	}
+	return status, why
+}
+
+func (c *zoneCheck) nodesMaySend(ctx context.Context, domain, text string) (health.Status, web.Phrase) {
 	if domain == c.p.Domain && c.p.Smarthost != nil {
 		return c.smarthostMaySend(ctx, domain, text)
 	}
@@ -97,7 +107,7 @@ func checkDMARC(ctx context.Context, c *zoneCheck, group []Record) (health.Statu
 	switch {
 	case err != nil:
 		return health.Fail, web.Verbatim(err.Error())
-	case record.Policy == dmarc.PolicyNone:
+	case record.Policy == dmarc.PolicyNone && !c.p.isMoving():
 		return health.Warn, health.Say("dmarc-asks-nothing", text)
 	case len(record.Reports) == 0:
 		return health.Warn, health.Say("dmarc-no-reports", text)
@@ -110,7 +120,15 @@ func checkSTS(ctx context.Context, c *zoneCheck, group []Record) (health.Status,
 	if status != health.OK {
 		return status, why
 	}
-	if id := c.p.STS.ID(); !strings.Contains(strings.ReplaceAll(text, " ", ""), "id="+id) {
+
+	switch forbidden := c.p.forbiddenHosts(text); {
+	case len(without(forbidden, c.p.today.mx)) < len(forbidden):
+		return health.Fail, health.Say("sts-forbids", health.Listed(forbidden))
+	case len(forbidden) > 0: // nodes that are no MX yet
+		return health.Warn, health.Say("sts-forbids", health.Listed(forbidden))
+	case c.p.today.policyErr != nil:
+		return health.Warn, health.Say("sts-unread", c.p.today.policyErr)
+	case !announces(text, c.p.STS):
 		return health.Warn, health.Say("sts-old", text)
 	}
 	return health.OK, health.Say("sts-mode", text, c.p.STS.Mode)
@@ -137,7 +155,7 @@ func checkTLSRPT(ctx context.Context, c *zoneCheck, group []Record) (health.Stat
 // Check compares a hosted domain's records with the live DNS. It uses a fresh resolver, so that
 // recent changes are visible.
 func (z *Zones) Check(ctx context.Context, in control.Named) ([]health.Finding, error) {
-	p, err := z.publication(ctx, in.Name)
+	p, err := z.advice(ctx, in.Name)
 	if err != nil {
 		return nil, err
 	}

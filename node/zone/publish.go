@@ -253,6 +253,8 @@ func (z *Zones) plan(ctx context.Context, state publishState, replace []string) 
 	if p.present, p.managed, err = z.readZones(ctx, p.names()); err != nil {
 		return nil, providerError(state.Domain, err)
 	}
+	p.advice.today = surveyOf(state.Domain, p.present)
+	z.readForeignPolicy(ctx, resolver, wanted, &p.advice.today)
 	if err := p.run(ctx); err != nil {
 		return nil, &storage.Error{Op: op, Kind: storage.KindInvalid, Err: err,
 			Hint: "the plan names the records that can be replaced"}

@@ -13,6 +13,7 @@ import (
 	"trivet/node/control"
 	"trivet/node/health"
 	"trivet/storage"
+	"trivet/storage/queue"
 	"trivet/web"
 )
 
@@ -26,8 +27,13 @@ type Record struct {
 	Why    health.Phrase `json:"why"`
 	Zone   string        `json:"zone"`           // the zone that the record belongs in
 	Todo   bool          `json:"todo,omitempty"` // the operator must fill in the value
+	// Wait, if set, says what must happen first: publishing the record now could stop mail.
+	Wait health.Phrase `json:"wait,omitzero"`
+	// Unchecked is set if the domain's present records are not known.
+	Unchecked bool `json:"unchecked,omitempty"`
 
-	check checkKind // compares the record with the live DNS
+	check   checkKind // compares the record with the live DNS
+	adopted bool      // the value is, or extends, the domain's own, so the record never becomes Trivet's
 }
 
 // unknownAddress is the placeholder for the address of a node that does not know its own.
@@ -49,6 +55,14 @@ type publication struct {
 
 	// Smarthost relays the domain's outgoing mail. It is nil if the hosts deliver directly.
 	Smarthost *storage.QueueRoute
+	// Shared leads to the server that has some of the domain's users, or is nil.
+	Shared   *storage.QueueRoute
+	Gateways []queue.Gateway
+
+	// [publication.adapt] sets the rest.
+	today     survey
+	strangeMX []string // the MX hosts that are none of the servers above
+	spf       spfAdvice
 }
 
 // publication collects the data for a hosted domain's records.
@@ -76,17 +90,30 @@ func (z *Zones) publication(ctx context.Context, name string) (publication, erro
 		return p, err
 	}
 	p.Smarthost = SmarthostOf(routes, domain.Name)
-	p.STS = stsPolicy(p.Hosts)
+	p.Shared = sharedRoute(routes, domain.Name)
+	p.STS = p.stsPolicy()
 	p.Ports = z.Ports()
-	return p, nil
+	p.Gateways, err = z.Store.ListGateways(ctx)
+	return p, err
 }
 
 // Records returns the DNS records to publish for a hosted domain.
 func (z *Zones) Records(ctx context.Context, in control.Named) ([]Record, error) {
-	p, err := z.publication(ctx, in.Name)
+	p, err := z.advice(ctx, in.Name)
 	if err != nil {
 		return nil, err
 	}
+	return p.records(), nil
+}
+
+// FirstRecords is like Records, but does not ask the DNS.
+func (z *Zones) FirstRecords(ctx context.Context, domain string) ([]Record, error) {
+	p, err := z.publication(ctx, domain)
+	if err != nil {
+		return nil, err
+	}
+
+	p.today.err = errNotSurveyed
 	return p.records(), nil
 }
 
@@ -97,9 +124,11 @@ func (p publication) records() []Record {
 		out[i].TTL = cmp.Or(out[i].TTL, RecordTTL)
 		out[i].Reason = out[i].Why.String()
 		out[i].Zone = p.zoneOf(out[i].Name)
+		out[i].Wait = p.waitOf(out[i])
+		out[i].Unchecked = p.today.err != nil
 	}
 	slices.SortStableFunc(out, func(a, b Record) int {
-		return cmp.Or(cmp.Compare(p.rank(a.Zone), p.rank(b.Zone)), cmp.Compare(a.Zone, b.Zone))
+		return cmp.Or(cmp.Compare(p.rank(a.Zone), p.rank(b.Zone)), cmp.Compare(a.Zone, b.Zone), a.stage()-b.stage())
 	})
 	return slices.CompactFunc(out, func(a, b Record) bool { // nodes on one machine share an address
 		return a.Name == b.Name && a.Type == b.Type && a.Value == b.Value
@@ -236,9 +265,7 @@ const ReportsTo = "postmaster"
 
 // senders returns the SPF, DKIM and DMARC records.
 func (p publication) senders() []Record {
-	policy, why := p.spfRecord()
-	out := []Record{{Name: p.Domain + ".", Type: "TXT", Value: QuotedText(policy), check: checkSPF,
-		Why: why}}
+	out := []Record{p.spfRecord()}
 	for _, h := range p.hostsByName() {
 		if h.Name != p.Domain {
 			out = append(out, Record{
@@ -259,9 +286,7 @@ func (p publication) senders() []Record {
 			Why:   reasonOfKey(k.State),
 		})
 	}
-	return append(out, Record{Name: "_dmarc." + p.Domain + ".", Type: "TXT", check: checkDMARC,
-		Value: QuotedText("v=DMARC1; p=quarantine; rua=mailto:" + ReportsTo + "@" + p.Domain),
-		Why:   health.Say("why-dmarc")})
+	return append(out, p.dmarcRecord())
 }
 
 func reasonOfKey(s storage.DKIMState) health.Phrase {
@@ -391,7 +416,7 @@ func (p publication) alias(prefix string, why health.Phrase, check checkKind) []
 }
 
 // File returns a function that writes records as a zone file, with their reasons as comments.
-// Records of other zones and placeholders are commented out.
+// Records of other zones, placeholders and records that must wait are commented out.
 func File(domain string, records []Record) func(io.Writer) {
 	width := 0
 	for _, r := range records {
@@ -399,18 +424,26 @@ func File(domain string, records []Record) func(io.Writer) {
 	}
 	return func(w io.Writer) {
 		fmt.Fprintf(w, "; zone of %s\n", domain)
-		zone, reason := domain, ""
+		if len(records) > 0 && records[0].Unchecked {
+			fmt.Fprintln(w, "; not compared with the DNS: if another server has this domain's mail, keep its records for now")
+		}
+
+		zone, reason, wait := domain, "", ""
 		for _, r := range records {
 			if r.Zone != zone {
 				zone = r.Zone
 				fmt.Fprintf(w, "\n; elsewhere: %s\n", zoneTitle(zone))
+			}
+			if r.waits() && r.Wait.Key != wait {
+				wait = r.Wait.Key
+				fmt.Fprintf(w, "\n; NOT YET. %s\n", r.Wait)
 			}
 			if r.Reason != reason {
 				reason = r.Reason
 				fmt.Fprintf(w, "; %s\n", reason)
 			}
 			comment := ""
-			if zone != domain || r.Todo {
+			if zone != domain || r.Todo || r.waits() {
 				comment = ";"
 			}
 			fmt.Fprintf(w, "%s%-*s %d IN %-5s %s\n", comment, width, r.Name, r.TTL, r.Type, r.Value)

@@ -129,11 +129,11 @@ func TestNoRecordLeadsToAnAlias(t *testing.T) {
 
 func TestSTSIsEnforcedWhenAllHostsAreTrusted(t *testing.T) {
 	hosts := []cluster.Host{{Name: "a", Trusted: true}, {Name: "b"}}
-	if p := stsPolicy(hosts); p.Mode != web.STSTesting || len(p.MX) != 2 {
+	if p := (publication{Hosts: hosts}).stsPolicy(); p.Mode != web.STSTesting || len(p.MX) != 2 {
 		t.Errorf("policy %+v", p)
 	}
 	hosts[1].Trusted = true
-	if p := stsPolicy(hosts); p.Mode != web.STSEnforce {
+	if p := (publication{Hosts: hosts}).stsPolicy(); p.Mode != web.STSEnforce {
 		t.Errorf("policy %+v", p)
 	}
 }

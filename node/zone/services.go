@@ -2,6 +2,7 @@ package zone
 
 import (
 	"context"
+	"time"
 
 	"trivet/node/cluster"
 	"trivet/storage"
@@ -31,18 +32,31 @@ func (z *Zones) Services(ctx context.Context, name string) (web.Services, bool, 
 		hosts = &found
 	}
 	s := z.Ports()
-	s.Domain, s.Host, s.STS = domain.Name, z.PublicName(), stsPolicy(*hosts)
-	return s, true, nil
+	s.Domain, s.Host = domain.Name, z.PublicName()
+	s.STS, err = z.servedPolicy(ctx, domain.Name, *hosts)
+	return s, err == nil, err
 }
 
-// stsPolicy returns the MTA-STS policy. It is in testing mode until every host has a trusted
-// certificate, because enforcing it earlier would block mail.
-func stsPolicy(hosts []cluster.Host) web.STSPolicy {
-	p := web.STSPolicy{Mode: web.STSEnforce, MX: cluster.HostNames(hosts)}
-	for _, h := range hosts {
-		if !h.Trusted {
-			p.Mode = web.STSTesting
-		}
+// servedPolicy returns a domain's MTA-STS policy. It asks the DNS once in mxLife.
+func (z *Zones) servedPolicy(ctx context.Context, domain string, hosts []cluster.Host) (web.STSPolicy, error) {
+	routes, err := z.Store.Routes(ctx)
+	if err != nil {
+		return web.STSPolicy{}, err
 	}
-	return p
+
+	mx := z.lastMX.get(domain)
+	if time.Since(mx.asked) > mxLife {
+		resolver, err := z.NewResolver()
+		if err != nil {
+			return web.STSPolicy{}, err
+		}
+
+		// A visitor who hangs up must not make the lookup fail for everybody.
+		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), surveyTimeout)
+		defer cancel()
+		mx, _ = z.lastMX.lookUp(limited, resolver, domain) // the last answer stands
+	}
+
+	p := publication{Hosts: hosts, Shared: sharedRoute(routes, domain), today: survey{mx: mx.hosts, mxUnknown: !mx.answered}}
+	return p.stsPolicy(), nil
 }

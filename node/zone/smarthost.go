@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"trivet/node/health"
-	"trivet/smtp/queue"
 	"trivet/spf"
 	"trivet/storage"
 	"trivet/web"
@@ -25,26 +24,6 @@ func SmarthostOf(routes []storage.QueueRoute, domain string) *storage.QueueRoute
 		}
 	}
 	return nil
-}
-
-// spfRecord returns the domain's SPF record and its explanation. With a smarthost it ends in ~all,
-// because the smarthost's outgoing addresses are not known for certain.
-func (p publication) spfRecord() (string, web.Phrase) {
-	if p.Smarthost == nil {
-		return "v=spf1 mx -all", health.Say("why-spf", p.Domain)
-	}
-	sends := ""
-	switch ip, err := netip.ParseAddr(p.Smarthost.Host); {
-	case err != nil:
-		sends = " a:" + strings.TrimSuffix(p.Smarthost.Host, ".")
-	case !queue.IsPublic(ip): // its public address is unknown
-	case ip.Unmap().Is4():
-		sends = " ip4:" + ip.Unmap().String()
-	default:
-		sends = " ip6:" + ip.String()
-	}
-	return "v=spf1 mx" + sends + " ~all", health.Say("why-spf-smarthost", p.Domain,
-		p.Smarthost.Host)
 }
 
 // smarthostMaySend checks that the SPF record authorises the smarthost. Any include: is assumed to

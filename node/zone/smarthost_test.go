@@ -25,8 +25,8 @@ func TestSPFOfASmarthost(t *testing.T) {
 	for host, want := range map[string]string{"smart.example": "v=spf1 mx a:smart.example ~all",
 		"192.0.2.9":   "v=spf1 mx ip4:192.0.2.9 ~all",
 		"2001:db8::9": "v=spf1 mx ip6:2001:db8::9 ~all", "10.0.0.9": "v=spf1 mx ~all"} {
-		p := publication{Domain: "example.org", Smarthost: &storage.QueueRoute{Host: host}}
-		if got, _ := p.spfRecord(); got != want {
+		p := publication{Domain: "example.org", Hosts: twoNodes().Hosts, Smarthost: &storage.QueueRoute{Host: host}}
+		if got := p.newSPF(); got != want {
 			t.Errorf("%s: %s, want %s", host, got, want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/internal/base/work"
+	"trivet/node/cluster"
 	"trivet/node/internal/dnsprovider"
 	"trivet/storage"
 )
@@ -55,12 +56,11 @@ func (z *Zones) upkeepDue(ctx context.Context) (failed error) {
 	if err != nil {
 		return err
 	}
-	policy := stsPolicy(hosts).ID()
 	for _, s := range states {
 		if !z.Leads() || ctx.Err() != nil {
 			break
 		}
-		input, err := z.upkeepInput(ctx, s.Domain, policy)
+		input, err := z.upkeepInput(ctx, s.Domain, hosts)
 		wait := s.Next.Sub(z.Now()) // more than a period if a clock was set back
 		switch {
 		case storage.KindOf(err) == storage.KindNotFound: // the domain was removed
@@ -81,9 +81,14 @@ func (z *Zones) upkeepDue(ctx context.Context) (failed error) {
 }
 
 // upkeepInput returns a digest of everything that the upkeep of a domain publishes.
-func (z *Zones) upkeepInput(ctx context.Context, domain, policy string) (string, error) {
+func (z *Zones) upkeepInput(ctx context.Context, domain string, hosts []cluster.Host) (string, error) {
+	policy, err := z.servedPolicy(ctx, domain, hosts)
+	if err != nil {
+		return "", err
+	}
+
 	keys, err := z.Store.DKIMKeys(ctx, domain)
-	texts := []string{policy}
+	texts := []string{policy.ID()}
 	for _, k := range keys {
 		texts = append(texts, k.Selector+" "+k.Created.UTC().String())
 	}

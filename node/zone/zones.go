@@ -19,9 +19,12 @@ type Zones struct {
 	*replica.Replica
 	// NeedsProvider reports whether certificates depend on the DNS provider of a zone.
 	NeedsProvider func(ctx context.Context, zone string) (bool, error)
+	// ForbiddenHosts, if set, fetches a domain's MTA-STS policy, and returns the hosts that it excludes.
+	ForbiddenHosts func(ctx context.Context, domain string, hosts []string) ([]string, error)
 
 	cluster     *cluster.Membership
 	lastMissing missingCache
+	lastMX      mxCache
 }
 
 // New returns the zones of the domains of a cluster.

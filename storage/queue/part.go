@@ -1,8 +1,6 @@
 package queue
 
 import (
-	"net/netip"
-
 	"trivet/internal/base/memo"
 	"trivet/internal/mail/held"
 	"trivet/internal/mail/route"
@@ -32,7 +30,7 @@ type Store struct {
 	leases                leaseAges
 
 	gatewaysVersion *engine.Generation
-	gateways        memo.Cache[struct{}, []netip.Prefix]
+	gateways        memo.Cache[struct{}, []Gateway]
 }
 
 // New registers the queue's schema and commands with e and returns the Store.
@@ -91,3 +89,5 @@ var kindNoteRepeat = engine.Declare(&commands, 930, applyNoteRepeat).Since(relay
 var kindEndRetries = engine.Declare(&commands, 931, applyEndRetries).Since(relayLevel).Freeing()
 var kindRotateOAuth = engine.Declare(&commands, 932, applyRotateOAuth).Since(relayLevel).Freeing()
 var kindSetGateway = engine.Declare(&commands, 933, applySetGateway).Since(relayLevel).Changing(gatewaysChanged)
+var kindPutGateway = engine.Declare(&commands, 1080, applyPutGateway).Since(providerLevel).Changing(gatewaysChanged)
+var kindRefreshGateway = engine.Declare(&commands, 1081, applyRefreshGateway).Since(providerLevel).Changing(gatewaysChanged)

@@ -110,8 +110,13 @@ var schema = []engine.Step{
 		`CREATE TABLE route_option (domain TEXT NOT NULL, sender INTEGER NOT NULL, shared INTEGER NOT NULL,
 		implicit_tls INTEGER NOT NULL, connections INTEGER NOT NULL, rate INTEGER NOT NULL, send_as TEXT NOT NULL,
 		one_signature INTEGER NOT NULL, oauth TEXT NOT NULL, PRIMARY KEY (domain, sender)) STRICT, WITHOUT ROWID`,
-		// The networks of gateways.
+		// The networks or SPF names of gateways.
 		`CREATE TABLE gateway (network TEXT PRIMARY KEY) STRICT, WITHOUT ROWID`,
+	}},
+	{Version: 51, Piece: 20, SQL: []string{
+		// The rest of a [Gateway] that is more than a network. networks are separated by spaces.
+		`CREATE TABLE gateway_option (name TEXT PRIMARY KEY, networks TEXT NOT NULL, results TEXT NOT NULL,
+		problem TEXT NOT NULL) STRICT, WITHOUT ROWID`,
 	}},
 }
 
@@ -142,6 +147,7 @@ var tables = []engine.Table{
 	{Rank: 930, Name: "route_option", Key: "domain, sender", Mentions: engine.SQLMentions(
 		"SELECT send_as, 'sender on the route ' || domain FROM route_option WHERE instr(send_as, ?)", "")},
 	{Rank: 931, Name: "gateway", Key: "network"},
+	{Rank: 1080, Name: "gateway_option", Key: "name"},
 }
 
 // recounts find rows whose counters are wrong.

@@ -214,3 +214,42 @@ func (f *firm) wantEverything() {
 		}
 	}
 }
+
+func TestFullMailboxOnTheOldServer(t *testing.T) {
+	t.Parallel()
+	w := harness.NewWorld(t)
+	w.Sink("old.example", func(s *harness.Sink) {
+		s.Behave = func(line string) string {
+			if strings.HasPrefix(line, "RCPT") {
+				return "552 5.2.2 private@old.example is full"
+			}
+			return ""
+		}
+	})
+	n := w.Appliance("home.example")
+	n.Command("", "route", "set", "home.example", "mx.old.example:"+w.Port, "--share", "--tls", "none")
+
+	_, err := handFrom(t, outsideAddress, n.At("smtp"), "pat@far.example", "bob@home.example", "")
+	harness.WantAll(t, fmt.Sprint(err), "552", "5.2.2 The recipient's server refuses")
+}
+
+func TestTakeoutBeyondTheQuota(t *testing.T) {
+	t.Parallel()
+	const ann = "ann@home.example"
+	n := harness.NewWorld(t).Appliance("home.example", "ann")
+
+	file := t.TempDir() + "/takeout.mbox"
+	text := "From 1@xxx Fri Jan 01 10:00:00 +0000 2027\nX-GM-THRID: 1\nX-Gmail-Labels: Messages archivés,Ouvert,Clients,Devis\n" +
+		"Subject: Devis\n\n" + strings.Repeat("Une ligne\n", 60_000)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	for quota, warns := range map[string]bool{"1MiB": true, "9MiB": false} {
+		n.Command("", "account", "set", ann, "--quota", quota)
+		out := string(n.Plain("import", "mbox", file, "--account", ann, "--dry-run"))
+		if strings.Contains(out, "the quota leaves") != warns || strings.Contains(out, "Messages archiv") {
+			t.Errorf("with %s, want a warning (%v) and no folder for Gmail's own label:\n%s", quota, warns, out)
+		}
+	}
+}

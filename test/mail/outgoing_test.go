@@ -145,7 +145,7 @@ func smarthostIsKnown(t *testing.T, w *harness.World, n *harness.Node) {
 	w.Sink("smart.example")
 	n.Command("", "route", "set", "*", "mx.smart.example:"+w.Port, "--tls", "none")
 	if records := string(n.Command("", "domain", "dns", "here.example")); !strings.Contains(records,
-		"v=spf1 mx a:mx.smart.example ~all") {
+		"v=spf1 mx a:mx.smart.example ip4:127.0.0.1 -all") {
 		t.Errorf("the records do not name the smarthost: %s", records)
 	}
 	finding := func(command []string, check string) (status string) {

@@ -50,6 +50,7 @@ type (
 		Why                     web.Phrase
 		TTL                     int
 		Todo                    bool // the value is to be filled in
+		Wait                    web.Phrase
 	}
 	dkimKey struct {
 		Selector, State, Algorithm, Name, Record string

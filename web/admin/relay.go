@@ -14,7 +14,7 @@ var relayActions = map[string]action{
 		return object{"network": network, "account": f.text("account")}, err
 	}},
 	"device-remove":  {op: "device.remove", input: texts("name")},
-	"gateway-add":    {op: "gateway.add", input: texts("network")},
+	"gateway-add":    {op: "gateway.add", input: texts("network", "results")},
 	"gateway-remove": {op: "gateway.remove", input: texts("name")},
 	"secondary-add": {op: "secondary.add", input: func(_ *call, f form) (any, error) {
 		return object{"domain": f.text("domain"), "everybody": f.on("everybody")}, nil
@@ -33,7 +33,7 @@ func exactNetwork(text string) (netip.Prefix, error) {
 type relayPage struct {
 	Devices     []storage.Device
 	Secondaries []storage.Secondary
-	Gateways    []struct{ Network string }
+	Gateways    []struct{ Network, Results string }
 }
 
 func loadRelay(c *call) (any, error) {

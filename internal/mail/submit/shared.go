@@ -32,13 +32,8 @@ func (t *Transaction) acceptShared(ctx context.Context, r *Recipient) error {
 			client = netip.Addr{}
 		}
 
-		refusal := ask(ctx, to.Shared, client)
-		switch {
-		case refusal == nil:
-		case refusal.Temporary():
-			return errTemporary
-		default: // the server's words may name the target of an alias
-			return errNoUser
+		if refusal := ask(ctx, to.Shared, client); refusal != nil {
+			return withoutWords(refusal)
 		}
 	}
 
@@ -46,6 +41,20 @@ func (t *Transaction) acceptShared(ctx context.Context, r *Recipient) error {
 	r.toShared = !to.Local || slices.ContainsFunc(to.Remote, isItself)
 	to.Remote = slices.DeleteFunc(slices.Clone(to.Remote), isItself)
 	return nil
+}
+
+// withoutWords keeps only the codes of another server's refusal, whose text may name the target of an alias.
+func withoutWords(refusal *Error) error {
+	code, subject, detail := refusal.Code, refusal.Enhanced[1], refusal.Enhanced[2]
+	switch {
+	case code == 421: // which would announce the end of this session
+		return errTemporary
+	case refusal.Status() == "5.1.1", code == 550 && refusal.Enhanced == [3]int{}:
+		return errNoUser
+	case refusal.Temporary():
+		return refuse(code, subject, detail, "The recipient's server cannot take mail for this address now")
+	}
+	return refuse(code, subject, detail, "The recipient's server refuses mail for this address")
 }
 
 // hasRouting reports whether an address names a further host, as in a%b@c, b!a@c or "a@b"@c. A server
