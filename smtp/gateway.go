@@ -151,16 +151,20 @@ func (s *Server) decideBehindGateway(a *Authenticity, p passage, d Decision, now
 	switch {
 	case a.believed:
 		return Decision{Disposition: dmarc.PolicyNone, Override: "trusted_forwarder", Note: a.DMARC.Reason}
-	case d.Disposition == dmarc.PolicyReject && (a.unjudged != "" || s.mayBeTenant(a, p, now)):
+	case d.Disposition == dmarc.PolicyReject && (a.unjudged != "" || s.mayBeProviders(a, p, now)):
 		return Decision{Disposition: dmarc.PolicyQuarantine, Override: "local_policy", Note: "came through a gateway"}
 	}
 	return d
 }
 
-// mayBeTenant reports whether the client may be a server that has the provider as its smarthost.
-func (s *Server) mayBeTenant(a *Authenticity, p passage, now time.Time) bool {
+// mayBeProviders reports whether SPF may have failed only because the envelope is meant for the provider's
+// addresses: a user there has forwarded the message, or the client has the provider as its smarthost.
+func (s *Server) mayBeProviders(a *Authenticity, p passage, now time.Time) bool {
 	if !p.Provider || p.IP == p.gateway {
 		return false
+	}
+	if s.cfg.GatewayDetails.Hosts(s.ctx, a.SPF.Domain) {
+		return true
 	}
 
 	v := s.cfg.Verification

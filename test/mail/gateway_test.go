@@ -65,13 +65,17 @@ func TestJudgingAGatewaysMail(t *testing.T) {
 		}
 	}
 
+	forwarded := local + hop("192.0.2.1") + string(harness.PlainMessage("boss@bank.example", ann, "forwarded"))
+	_, err := handFrom(t, provider, n.At("smtp"), "bob+srs@home.example", ann, forwarded)
+	wantReply(t, err, "")
+
 	n.Arrives(ann, "dmarc=pass (checked by the gateway)")
 	harness.WantAll(t, string(n.Plain("trace", ann)), "the client behind the gateway is unknown", "only DKIM proves", "Junk")
 	out, _ := n.Try("", "doctor", "--offline") // other findings may fail
 	harness.WantAll(t, string(out), "gateway "+own, "names no client")
 
 	n.Command("", "gateway", "remove", "_spf.provider.example")
-	_, err := n.Try("", "gateway", "add", "_spf.nobody.example")
+	_, err = n.Try("", "gateway", "add", "_spf.nobody.example")
 	wantReply(t, err, "cannot read the SPF record")
 	if list := string(n.Plain("gateway", "list")); strings.Contains(list, "_spf") || !strings.Contains(list, "gw.example") {
 		t.Errorf("the list is %q, want only the first gateway", list)

@@ -101,12 +101,14 @@ func compareTransmissions(t *testing.T, world *farWorld, cases []*mailCase, ours
 
 	for _, c := range cases {
 		for _, to := range c.recipients {
-			got, most := world.transmissions[ours.name+" "+to], world.transmissions[theirs.name+" "+to]
+			got, most := len(world.transmissions[ours.name+" "+to]), len(world.transmissions[theirs.name+" "+to])
 			switch {
 			case c.listed.row != "":
 				most = 2
 			case len(c.body) > 1000 || len(c.header) > 1000: // any refusal may be about a long line
 				most *= 2
+			case strings.Contains(fmt.Sprint(c.traits), "END: 50"): // or a syntax error about BDAT
+				most++
 			}
 
 			if got > most {

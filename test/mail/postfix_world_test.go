@@ -29,9 +29,9 @@ type farWorld struct {
 
 	mu            sync.Mutex
 	records       map[string][]dns.RR
-	failures      map[string]int      // response codes, by "NAME TYPE"
-	arrivals      map[string][]string // by "CLIENT RECIPIENT"
-	transmissions map[string]int      // likewise; accepted or not
+	failures      map[string]int         // response codes, by "NAME TYPE"
+	arrivals      map[string][]string    // by "CLIENT RECIPIENT"
+	transmissions map[string][]time.Time // likewise; accepted or not
 }
 
 func newFarWorld(t *testing.T, network *harness.Network) *farWorld {
@@ -42,7 +42,7 @@ func newFarWorld(t *testing.T, network *harness.Network) *farWorld {
 		t.Fatal(err)
 	}
 	w := &farWorld{t: t, certificate: certificate, records: map[string][]dns.RR{},
-		failures: map[string]int{}, arrivals: map[string][]string{}, transmissions: map[string]int{}}
+		failures: map[string]int{}, arrivals: map[string][]string{}, transmissions: map[string][]time.Time{}}
 
 	packets, err := net.ListenPacket("udp", harness.EnclaveHost+":53")
 	if err != nil {
@@ -377,11 +377,15 @@ func (s *farSession) end(step string, message []byte) {
 	s.reply(step, "250 2.0.0 Ok")
 }
 
+// countTransmission counts those of the first attempt. Trivet makes its second after a minute.
 func (s *farSession) countTransmission() {
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()
 	for _, to := range s.recipients {
-		s.world.transmissions[s.client+" "+to]++
+		key := s.client + " " + to
+		if earlier := s.world.transmissions[key]; earlier == nil || time.Since(earlier[0]) < time.Minute {
+			s.world.transmissions[key] = append(earlier, time.Now())
+		}
 	}
 }
 
