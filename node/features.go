@@ -20,7 +20,6 @@ import (
 	levelpart "trivet/internal/feature/level/part"
 	mailpart "trivet/internal/mail/part"
 	sievepart "trivet/internal/mail/sieve/part"
-	"trivet/node/control"
 	"trivet/node/internal/steering"
 )
 
@@ -62,6 +61,7 @@ func (n *Node) declareFeatures() []feature.Part {
 		n.certs.Feature(),
 		n.cluster.Feature(),
 		steering.Feature(n.cluster, n.balancer),
+		n.dispatcherFeature(),
 		n.doctor.Feature(),
 		n.integrity.Feature(),
 		n.jobs.Feature(),
@@ -104,28 +104,6 @@ func (n *Node) heldJobs(context.Context) (all []gate.Waiting, _ error) {
 		}
 	}
 	return all, nil
-}
-
-// operations returns the operations of all features by name.
-func (n *Node) operations() map[string]control.Operation {
-	all := map[string]control.Operation{}
-	for _, f := range n.features {
-		maps.Copy(all, f.Operations)
-		for name, effect := range f.Effects {
-			all[name] = n.gated(name, effect, all[name])
-		}
-	}
-	return all
-}
-
-// gated returns an operation that is refused while the gate holds its effect.
-func (n *Node) gated(name string, effect work.Effect, do control.Operation) control.Operation {
-	return func(ctx context.Context, body []byte) (any, error) {
-		if err := n.Gate.Check(effect); err != nil {
-			return nil, control.Invalid(name, "%w", err)
-		}
-		return do(ctx, body)
-	}
 }
 
 func (n *Node) httpHandlers() map[string]http.Handler {

@@ -250,6 +250,7 @@ func (m moveIn) feature() feature.Part {
 		Operations: m.operations(),
 		Reads:      []string{"move.show"},
 		Changes:    []string{"move.begin"},
+		Once:       []string{"move.begin"},
 		Effects:    map[string]work.Effect{"move.begin": work.Requested},
 		Jobs: feature.Loop("stop imports at shutdown", work.Internal, func(ctx context.Context) {
 			m.node.imports.Run(ctx)

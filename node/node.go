@@ -272,6 +272,7 @@ func (n *Node) makeParts() {
 
 	n.sites = sites.New(r, sites.Parts{Cluster: n.cluster, Certs: n.certs, Journal: n.journal,
 		Spam: n.spam, Outbound: n.outbound, Auth: n.authenticator.Load, Connections: n.connections})
+	n.Dispatcher.AskToYield = n.askToYield
 	n.fetching = fetching.New(r, n.spam, n.outbound, n.submitter)
 	n.automation = automation.New(r, n.outbound, n.submitter)
 	n.dbmail = dbmail.New(r, n.sites, n.submitter)

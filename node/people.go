@@ -11,7 +11,7 @@ import (
 )
 
 func (n *Node) mountProvisioning() error {
-	n.provision.Mount(n.shell, n.directory.Operations())
+	n.provision.Mount(n.shell, n.operations())
 	return nil
 }
 

@@ -35,7 +35,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		Logger:     n.Log,
 		Ready:      n.ready,
 		Serving:    n.answerCheck,
-		Applied:    n.Store.Machine().Applied,
+		Applied:    func() uint64 { return n.Raft.Status().Applied },
 		Single:     n.Raft.Single,
 		Leads:      func() bool { _, leads := n.Raft.Term(); return leads },
 		Room:       n.Room,

@@ -3,12 +3,14 @@ package web
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"maps"
 	"net/http"
 	"net/url"
 	"strings"
 
+	"trivet/internal/storage/dispatch"
 	"trivet/internal/storage/precondition"
 	"trivet/storage"
 	"trivet/web/internal/htmlform"
@@ -39,21 +41,18 @@ func (s *Shell) guardEdits(h Handler) Handler {
 }
 
 // maxConditionalSaves limits how often changes to other objects make a save start again. The next attempt
-// still compares the form but writes without a condition, so that nobody can keep others from saving.
+// still compares the form but sets no condition, so that nobody can keep others from saving. An operation
+// that the form calls then sets its own.
 const maxConditionalSaves = 10
 
 // saveAtomically calls save until no related command has come between its reads and its first write.
-//
-// A command is related if it has the same kind or shares a declared topic, and has a generated request
-// ID. Later writes of the same save have no condition, nor has any below feature level 12. A page that
-// reads from a cache can miss a command in the instant between its commit and the cache's reset.
 func (s *Shell) saveAtomically(w http.ResponseWriter, r *http.Request, v *Visit, save Handler) error {
 	for attempt := 0; s.applied != nil && attempt < maxConditionalSaves; attempt++ {
-		ctx, read := precondition.With(r.Context(), s.applied())
 		answer := &recorder{header: w.Header().Clone()}
-		err := save(answer, r.WithContext(ctx), v)
-
-		if read.End() {
+		outdated, err := dispatch.Attempt(r.Context(), s.applied(), func(ctx context.Context) error {
+			return save(answer, r.WithContext(ctx), v)
+		})
+		if outdated {
 			continue
 		}
 

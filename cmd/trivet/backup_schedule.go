@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 
 	"trivet/backup"
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/base/partial"
 	"trivet/node/backups"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -52,7 +52,9 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 			return cli.UsageOf(cmd, errors.New("give either DEST or --off, not both"))
 		}
 
+		operation := "backup.set"
 		if change && !*off {
+			operation = partial.Name(operation, cmd.Flags(), "off")
 			if err := c.fillPlan(cmd, &in, strings.Join(args, ""), o); err != nil {
 				return err
 			}
@@ -62,7 +64,7 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 
 		if change {
 			var tried backups.Trial
-			if err := c.Ask(cmd.Context(), "backup.set", in, &tried); err != nil {
+			if err := c.Ask(cmd.Context(), operation, in, &tried); err != nil {
 				return err
 			}
 
@@ -81,26 +83,7 @@ var scheduleFlags = []string{
 	"every", "days", "weeks", "months", "rate", "recipient", "plain", "continuous", "verify-days", "new-disk",
 }
 
-// inheritSchedule fills in the settings that the command line omits from the current schedule.
-func inheritSchedule(cmd *cobra.Command, p *backups.Plan, before backups.Schedule) {
-	p.Where = cmp.Or(p.Where, before.Where)
-	cli.Inherit(cmd, "every", &p.Every, before.Every)
-	cli.Inherit(cmd, "days", &p.Keep.Days, before.Keep.Days)
-	cli.Inherit(cmd, "weeks", &p.Keep.Weeks, before.Keep.Weeks)
-	cli.Inherit(cmd, "months", &p.Keep.Months, before.Keep.Months)
-	cli.Inherit(cmd, "rate", &p.Rate, before.Rate)
-	cli.Inherit(cmd, "continuous", &p.Continuous, before.Continuous)
-	cli.Inherit(cmd, "verify-days", &p.VerifyDays, before.VerifyDays)
-
-	if !p.Plain {
-		cli.Inherit(cmd, "recipient", &p.Recipients, before.Recipients)
-	}
-	if p.Where == before.Where {
-		cli.Inherit(cmd, "plain", &p.Plain, before.Plain)
-	}
-}
-
-// fillPlan completes p from the command line and the current schedule. The node tests the
+// fillPlan completes p from the command line, and checks it. The node tests the
 // destination later.
 func (c backupCommands) fillPlan(
 	cmd *cobra.Command, p *backups.Plan, where string, o backupOptions,
@@ -115,13 +98,16 @@ func (c backupCommands) fillPlan(
 		return err
 	}
 
+	keep := p.Keep // only for the check of the usage: the node keeps what is omitted
 	if before.Schedule.Where != "" {
-		inheritSchedule(cmd, p, before.Schedule)
+		cli.Inherit(cmd, "days", &keep.Days, before.Schedule.Keep.Days)
+		cli.Inherit(cmd, "weeks", &keep.Weeks, before.Schedule.Keep.Weeks)
+		cli.Inherit(cmd, "months", &keep.Months, before.Schedule.Keep.Months)
 	} else if where == "" {
 		return cli.UsageOf(cmd, errors.New("there is no schedule to change: give a DEST"))
 	}
 
-	if err := checkKeep(cmd, p.Keep); err != nil {
+	if err := checkKeep(cmd, keep); err != nil {
 		return err
 	}
 	if time.Duration(p.Every) < backups.LeastBackupInterval {

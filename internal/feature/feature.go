@@ -25,6 +25,10 @@ type Part struct {
 	// Changes; the audit log records the latter.
 	Operations     map[string]control.Operation
 	Reads, Changes []string
+	// A change first catches up with the leader, and starts again if a related change comes before its
+	// first write. Once names the Changes that never start again: they act outside the state, take long,
+	// or store nothing that they have read. Repairs run once too, and do not wait for the leader.
+	Once, Repairs []string
 	// Effects names the operations that are refused while the gate holds their effect. Those that reach
 	// the outside only through the replica's resolver and dialer need no entry.
 	Effects map[string]work.Effect
@@ -97,6 +101,9 @@ func (p Part) Check() (err error) {
 	}
 	for _, name := range slices.Concat(p.Reads, p.Changes, slices.Sorted(maps.Keys(p.Effects))) {
 		need(p.Operations[name] != nil, name+" in Operations")
+	}
+	for _, name := range slices.Concat(p.Once, p.Repairs) {
+		need(slices.Contains(p.Changes, name), name+" in Changes")
 	}
 	for _, c := range p.Findings {
 		kind, _ := c.Topic.Split()

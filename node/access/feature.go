@@ -18,6 +18,8 @@ func (s *Service) Feature() feature.Part {
 		Operations: s.Operations(),
 		Reads:      []string{"connection.list", "oauth.device.list"},
 		Changes:    []string{"account.lock", "connection.end", "oauth.device.revoke"},
+		Once:       []string{"account.lock", "oauth.device.revoke"},
+		Repairs:    []string{"connection.end"},
 		Peers:      s.PeerHandlers(),
 		Pages: func(shell *web.Shell) error {
 			s.Mount(shell)

@@ -51,9 +51,6 @@ func (m *Monitor) Operations() map[string]control.Operation {
 }
 
 func (m *Monitor) set(ctx context.Context, in Change) (Status, error) {
-	if err := m.ReadBarrier(ctx); err != nil {
-		return Status{}, err
-	}
 	s, err := m.settings(ctx)
 	if err != nil {
 		return Status{}, err
@@ -152,6 +149,7 @@ func (m *Monitor) Feature() feature.Part {
 		Operations: m.Operations(),
 		Reads:      []string{"alert.show"},
 		Changes:    []string{"alert.set", "alert.test"},
+		Repairs:    []string{"alert.test"},
 		Effects:    map[string]work.Effect{"alert.test": work.Requested},
 		Peers:      m.PeerHandlers(),
 		Jobs:       feature.Loop("send alerts", work.Requested, m.Run),

@@ -11,21 +11,23 @@ import (
 // FollowRename updates the alert recipients when an account is renamed, and removes an erased
 // account's address.
 func (m *Monitor) FollowRename(ctx context.Context, r storage.Renamed) error {
-	s, err := m.settings(ctx)
-	var renamed []string
-	for _, address := range s.Mail {
-		if lower := strings.ToLower(address); r.Of(lower) != lower {
-			address = r.Of(lower)
+	return m.Dispatcher.Edit(ctx, func(ctx context.Context) error {
+		s, err := m.settings(ctx)
+		var renamed []string
+		for _, address := range s.Mail {
+			if lower := strings.ToLower(address); r.Of(lower) != lower {
+				address = r.Of(lower)
+			}
+			if address != "" && !slices.Contains(renamed, address) {
+				renamed = append(renamed, address)
+			}
 		}
-		if address != "" && !slices.Contains(renamed, address) {
-			renamed = append(renamed, address)
+		if err != nil || slices.Equal(renamed, s.Mail) {
+			return err
 		}
-	}
-	if err != nil || slices.Equal(renamed, s.Mail) {
-		return err
-	}
-	s.Mail = renamed
-	return m.SaveSetting(ctx, settingName, s)
+		s.Mail = renamed
+		return m.SaveSetting(ctx, settingName, s)
+	})
 }
 
 // HasRecipient reports whether alerts are mailed to an address.
@@ -36,10 +38,12 @@ func (m *Monitor) HasRecipient(ctx context.Context, address string) (bool, error
 
 // AddRecipient adds an address to those that alerts are mailed to.
 func (m *Monitor) AddRecipient(ctx context.Context, address string) error {
-	s, err := m.settings(ctx)
-	if err != nil || slices.Contains(s.Mail, address) {
-		return err
-	}
-	s.Mail = append(s.Mail, address)
-	return m.SaveSetting(ctx, settingName, s)
+	return m.Dispatcher.Edit(ctx, func(ctx context.Context) error {
+		s, err := m.settings(ctx)
+		if err != nil || slices.Contains(s.Mail, address) {
+			return err
+		}
+		s.Mail = append(s.Mail, address)
+		return m.SaveSetting(ctx, settingName, s)
+	})
 }

@@ -21,6 +21,10 @@ func (s *Service) Feature() feature.Part {
 			"spam.release", "spam.reputation.forget", "spam.settings", "spam.signs.change",
 			"spam.teach",
 		},
+		Once: []string{
+			"spam.digest", "spam.drop", "spam.forget", "spam.learn", "spam.release", "spam.reputation.forget",
+			"spam.teach",
+		},
 		Jobs: func() []work.Job {
 			return append(s.Senders.backgroundJobs(),
 				work.Job{Name: "train the spam filter", Effect: work.Internal, EveryNode: true, Run: work.Func(s.Train)})

@@ -2,7 +2,6 @@ package antispam
 
 import (
 	"context"
-	"sync"
 
 	"trivet/internal/feature/correction"
 	"trivet/node/cluster"
@@ -22,8 +21,6 @@ type Service struct {
 	Filter     *spam.Filter // judges mail from outside
 	Senders    *Senders
 	signatures signatures
-
-	changingSigns sync.Mutex
 }
 
 // New returns the filter with all its checks.

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"trivet/internal/base/partial"
 	"trivet/node/control"
 	"trivet/paging"
 	senders "trivet/spam/sender"
@@ -102,7 +103,10 @@ func (s *Service) spamSenderOperations() map[string]control.Operation {
 			if in == (SettingsChange{}) { // no change
 				return s.Senders.Settings(ctx)
 			}
-			return s.setSpamSenders(ctx, in.apply)
+			return s.setSpamSenders(ctx, func(now *senders.Settings) error {
+				keepOmitted(ctx, in.AddList, now.Lists)
+				return in.apply(now)
+			})
 		}),
 		"spam.settings.show": control.Op(func(
 			ctx context.Context, _ control.Nothing,
@@ -142,5 +146,17 @@ func (s *Service) spamSenderOperations() map[string]control.Operation {
 		"spam.drop": control.Op(func(ctx context.Context, in KeptID) (KeptID, error) {
 			return in, s.Store.DropCopy(ctx, in.ID)
 		}),
+	}
+}
+
+// keepOmitted gives a block list, which may be nil, the stored values that its request omits.
+func keepOmitted(ctx context.Context, l *senders.List, stored []senders.List) {
+	for _, before := range stored {
+		if l != nil && before.Zone == l.Zone {
+			partial.Keep(ctx, "domains", &l.Kind, before.Kind)
+			partial.Keep(ctx, "points", &l.Points, before.Points)
+			partial.Keep(ctx, "code", &l.Codes, before.Codes)
+			partial.Keep(ctx, "label", &l.Label, before.Label)
+		}
 	}
 }

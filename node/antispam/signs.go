@@ -38,8 +38,6 @@ func (s *Service) signEntries(ctx context.Context, _ control.Nothing) (sign.Entr
 }
 
 func (s *Service) changeSigns(ctx context.Context, in SignChange) (sign.Entries, error) {
-	s.changingSigns.Lock()
-	defer s.changingSigns.Unlock()
 	added, err := s.signEntries(ctx, control.Nothing{})
 	if err != nil {
 		return nil, err

@@ -26,6 +26,7 @@ func (p *Part) Feature() feature.Part {
 			"schedule.remove", "schedule.run", "schedule.set", "webhook.add", "webhook.remove",
 			"webhook.resend", "webhook.rotate", "webhook.set", "webhook.skip", "webhook.test",
 		},
+		Once:     []string{"schedule.run", "webhook.resend", "webhook.skip", "webhook.test"},
 		Effects:  map[string]work.Effect{"webhook.test": work.Resumed},
 		Findings: feature.Checks(health.Automation, p.Findings),
 		Holds:    []gate.Hold{{List: p.waitingHooks}, {List: p.waitingSchedules, Activate: p.resumeSchedules}},

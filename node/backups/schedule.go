@@ -16,9 +16,11 @@ import (
 
 	"trivet/backup"
 	"trivet/internal/base/crypt"
+	"trivet/internal/base/partial"
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/internal/feature/gate"
+	"trivet/internal/storage/dispatch"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -244,23 +246,25 @@ func (s *Scheduler) Operations() map[string]control.Operation {
 }
 
 // scheduleBackups replaces the schedule. A plan without a destination disables scheduled backups.
-func (s *Scheduler) scheduleBackups(ctx context.Context, in Plan) (tried Trial, err error) {
-	if in.Continuous && s.Store.Level() < continuousLevel {
-		return tried, control.Invalid("schedule continuous backups", "upgrade all nodes first")
+func (s *Scheduler) scheduleBackups(ctx context.Context, request Plan) (tried Trial, err error) {
+	var in Plan
+	load := func(ctx context.Context) (stored Schedule, err error) {
+		err = s.LoadSetting(ctx, settingBackupSchedule, &stored)
+		return stored, err
 	}
-	if in.Where != "" {
-		if tried, err = s.prepare(ctx, &in); err != nil {
-			return tried, err
-		}
+	prepare := func(before Schedule) (_ Schedule, err error) {
+		in = request.keeping(ctx, before)
+		tried, err = s.tryPlan(ctx, &in, before)
+		return in.Schedule, err
 	}
-	if in.Continuous {
-		if _, err := s.Secret(settingLogKey)(ctx); err != nil {
-			return tried, err
-		}
+	store := func(ctx context.Context, schedule Schedule) error {
+		return s.SaveSetting(ctx, settingBackupSchedule, schedule)
+	}
+	if err := dispatch.Replace(ctx, s.Dispatcher, load, prepare, store); err != nil {
+		return tried, err
 	}
 
-	err = errors.Join(s.SaveSetting(ctx, settingBackupSchedule, in.Schedule),
-		s.SaveSetting(ctx, settingVersioning, tried.Versioning),
+	err = errors.Join(s.SaveSetting(ctx, settingVersioning, tried.Versioning),
 		s.SaveSetting(ctx, settingUnscheduled, ""),
 		s.SaveSetting(ctx, settingBackupFailure, Failure{}))
 	if err != nil || !in.NewDisk || in.Where == "" {
@@ -269,13 +273,53 @@ func (s *Scheduler) scheduleBackups(ctx context.Context, in Plan) (tried Trial, 
 	return tried, s.beginNewDisk(ctx, in.Where)
 }
 
-// prepare completes and checks a plan, and tests and marks its destination.
-func (s *Scheduler) prepare(ctx context.Context, in *Plan) (Trial, error) {
-	var before Schedule
-	if err := s.LoadSetting(ctx, settingBackupSchedule, &before); err != nil {
-		return Trial{}, err
+// keeping returns the plan with the values of the stored schedule that its request omits.
+func (p Plan) keeping(ctx context.Context, before Schedule) Plan {
+	if before.Where == "" || !partial.Omits(ctx, "off") {
+		return p
 	}
 
+	p.Where = cmp.Or(p.Where, before.Where)
+	partial.Keep(ctx, "every", &p.Every, before.Every)
+	partial.Keep(ctx, "days", &p.Keep.Days, before.Keep.Days)
+	partial.Keep(ctx, "weeks", &p.Keep.Weeks, before.Keep.Weeks)
+	partial.Keep(ctx, "months", &p.Keep.Months, before.Keep.Months)
+	partial.Keep(ctx, "rate", &p.Rate, before.Rate)
+	partial.Keep(ctx, "continuous", &p.Continuous, before.Continuous)
+	partial.Keep(ctx, "verify-days", &p.VerifyDays, before.VerifyDays)
+
+	if !p.Plain {
+		partial.Keep(ctx, "recipient", &p.Recipients, before.Recipients)
+	}
+	if p.Where == before.Where {
+		partial.Keep(ctx, "plain", &p.Plain, before.Plain)
+	}
+	return p
+}
+
+// tryPlan does all that must succeed before a plan is stored.
+func (s *Scheduler) tryPlan(ctx context.Context, in *Plan, before Schedule) (tried Trial, err error) {
+	if in.Where == "" && partial.Omits(ctx, "off") {
+		return tried, control.Invalid("schedule backups", "the schedule was just turned off; give a destination")
+	}
+	if in.Continuous && s.Store.Level() < continuousLevel {
+		return tried, control.Invalid("schedule continuous backups", "upgrade all nodes first")
+	}
+	if in.Where != "" {
+		if tried, err = s.prepare(ctx, in, before); err != nil {
+			return tried, err
+		}
+	}
+	if in.Continuous {
+		if _, err := s.Secret(settingLogKey)(ctx); err != nil {
+			return tried, err
+		}
+	}
+	return tried, nil
+}
+
+// prepare completes and checks a plan, and tests and marks its destination.
+func (s *Scheduler) prepare(ctx context.Context, in *Plan, before Schedule) (Trial, error) {
 	in.VerifyDays = cmp.Or(in.VerifyDays, before.VerifyDays)
 	if in.Access == (backup.Access{}) && in.Where == before.Where {
 		in.Access = before.Access // credentials are never displayed, so the caller cannot resend them
@@ -412,6 +456,10 @@ func (s *Scheduler) Feature() feature.Part {
 			"backup.list", "backup.status"},
 		Changes: []string{"backup.claim", "backup.drill", "backup.drills", "backup.note", "backup.order",
 			"backup.report", "backup.restore", "backup.set", "backup.settings", "backup.tokens"},
+		Once: []string{
+			"backup.claim", "backup.drill", "backup.drills", "backup.note", "backup.order", "backup.report",
+			"backup.restore", "backup.set", "backup.settings", "backup.tokens",
+		},
 		Effects: map[string]work.Effect{
 			"backup.about": work.Requested,
 			"backup.claim": work.External,

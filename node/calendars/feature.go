@@ -22,6 +22,7 @@ func (p *Part) Feature() feature.Part {
 			"calendar.revert", "calendar.set", "calendar.share", "contact.add", "contact.pull",
 			"contact.remove", "contact.revert", "contact.set", "contact.share",
 		},
+		Once: []string{"calendar.pull", "calendar.refresh", "calendar.revert", "contact.pull", "contact.revert"},
 		Effects: map[string]work.Effect{
 			"calendar.pull": work.Requested,
 			"contact.pull":  work.Requested,

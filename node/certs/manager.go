@@ -88,6 +88,7 @@ func (m *Manager) Feature() feature.Part {
 		Changes: []string{
 			"certificate.acme", "certificate.import", "certificate.obtain", "certificate.remove",
 		},
+		Once: []string{"certificate.obtain"},
 		Effects: map[string]work.Effect{
 			"certificate.acme":   work.Requested,
 			"certificate.obtain": work.Requested,

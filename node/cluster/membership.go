@@ -415,6 +415,8 @@ func (m *Membership) Feature() feature.Part {
 			"cluster.invite", "cluster.listen", "cluster.name", "cluster.remove", "cluster.skip",
 			"cluster.transfer",
 		},
+		Once:      []string{"cluster.invite", "cluster.remove"},
+		Repairs:   []string{"cluster.listen", "cluster.skip", "cluster.transfer"},
 		Peers:     m.PeerHandlers(),
 		Jobs:      feature.Loop("publish this node's details", work.Internal, m.Run),
 		EarlyJobs: feature.Loop("follow the service name", work.Internal, m.followName),

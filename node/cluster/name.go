@@ -46,9 +46,6 @@ func (m *Membership) SetName(ctx context.Context, in NameRequest) (Naming, error
 	if err != nil {
 		return Naming{}, err
 	}
-	if err := m.ReadBarrier(ctx); err != nil {
-		return Naming{}, err
-	}
 	before, err := m.LoadNames(ctx)
 	if err != nil {
 		return Naming{}, err

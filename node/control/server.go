@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/partial"
 	"trivet/node/datadir"
 	"trivet/paging"
 	"trivet/storage"
@@ -74,7 +75,7 @@ func Handler(
 	operations map[string]Operation, done func(operation, subject string, err error),
 ) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		name := strings.TrimPrefix(r.URL.Path, "/")
+		ctx, name := partial.Parse(r.Context(), strings.TrimPrefix(r.URL.Path, "/"))
 		do, known := operations[name]
 		if !known || r.Method != http.MethodPost {
 			Respond(w, nil, &storage.Error{
@@ -88,7 +89,7 @@ func Handler(
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxRequest))
 		var result any
 		if err == nil {
-			ctx := paging.With(r.Context(), paging.Parse(r.URL.Query(), ""))
+			ctx = paging.With(ctx, paging.Parse(r.URL.Query(), ""))
 			result, err = do(ctx, body) // ctx ends when the client disconnects
 			done(name, SubjectOf(body), err)
 		}

@@ -22,6 +22,7 @@ func (p *Part) Feature() feature.Part {
 			"database.inbox", "database.outbox", "database.retry", "suppression.add",
 			"suppression.remove",
 		},
+		Once:     []string{"database.inbox", "database.outbox", "database.retry"},
 		Findings: feature.Checks(health.Automation, p.Findings),
 		Holds:    []gate.Hold{p.Service.Hold()},
 		Jobs:     p.Service.Jobs,

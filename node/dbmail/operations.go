@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"trivet/internal/feature/sqlmail"
+	"trivet/internal/storage/dispatch"
 	"trivet/node/control"
 )
 
@@ -83,12 +84,28 @@ func (p *Part) inbox(ctx context.Context, in inbox) (sqlmail.Status, error) {
 		return now, control.Invalid("remove "+in.Address, "%s does not store its mail; see 'trivet database mail %[1]s'", in.Name)
 	case in.Remove && p.replica.Store.SQLMail.CanWithdraw():
 		return p.statusAfter(ctx, in.Name, p.withdrawInbox(ctx, in))
-	case in.Remove:
-		now.Inboxes = slices.DeleteFunc(now.Inboxes, func(address string) bool { return address == in.Address })
-	case i < 0:
-		now.Inboxes = append(now.Inboxes, in.Address)
+	case !in.Remove:
+		return p.statusAfter(ctx, in.Name, p.addInbox(ctx, in))
 	}
+
+	now.Inboxes = slices.DeleteFunc(now.Inboxes, func(address string) bool { return address == in.Address })
 	return p.statusAfter(ctx, in.Name, p.Service.Connect(ctx, sqlmail.Operator, in.Name, sqlmail.Receive, now.Inboxes))
+}
+
+func (p *Part) addInbox(ctx context.Context, in inbox) error {
+	type write = func(context.Context) error
+	load := func(ctx context.Context) ([]string, error) {
+		now, err := p.statusAfter(ctx, in.Name, nil)
+		return now.Inboxes, err
+	}
+	prepare := func(inboxes []string) (write, error) {
+		if !slices.Contains(inboxes, in.Address) {
+			inboxes = append(inboxes, in.Address)
+		}
+		return p.Service.Prepare(ctx, sqlmail.Operator, in.Name, sqlmail.Receive, inboxes)
+	}
+	store := func(ctx context.Context, grant write) error { return grant(ctx) }
+	return dispatch.Replace(ctx, p.replica.Dispatcher, load, prepare, store)
 }
 
 func (p *Part) withdrawInbox(ctx context.Context, in inbox) error {

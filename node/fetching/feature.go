@@ -21,6 +21,7 @@ func (p *Part) Feature() feature.Part {
 			"fetch.add", "fetch.client.remove", "fetch.client.set", "fetch.remove", "fetch.run",
 			"fetch.set",
 		},
+		Once:     []string{"fetch.add", "fetch.run"},
 		Effects:  map[string]work.Effect{"fetch.run": work.External},
 		Findings: feature.Checks(health.Automation, p.Findings),
 		Holds:    []gate.Hold{{List: p.waiting}},

@@ -110,6 +110,7 @@ func (c *Checker) Feature() feature.Part {
 		Operations: c.Operations(),
 		Reads:      []string{"verify"},
 		Changes:    []string{"verify.begin"},
+		Repairs:    []string{"verify.begin"},
 		Peers:      c.PeerHandlers(),
 		Jobs: func() []work.Job {
 			return append(c.backgroundJobs(),

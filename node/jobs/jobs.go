@@ -142,6 +142,7 @@ func (r *Runner) Feature() feature.Part {
 		Operations: r.Operations(),
 		Reads:      []string{"errand.show"},
 		Changes:    []string{"errand.stop"},
+		Repairs:    []string{"errand.stop"},
 		Jobs:       feature.Loop("run a requested job", work.Internal, r.Run),
 		None:       feature.Pages | feature.Findings,
 	}

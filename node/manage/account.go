@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"trivet/internal/base/partial"
 	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/control"
 	"trivet/storage"
@@ -101,16 +102,21 @@ func (d *Directory) limitAccount(ctx context.Context, in LimitChange) (LimitStat
 	if err != nil {
 		return LimitState{}, err
 	}
-	if in.Change != nil {
-		if err := d.Store.SetSubmissionLimit(ctx, account.Address, *in.Change); err != nil {
-			return LimitState{}, err
-		}
-	}
 	unset := storage.SubmissionLimit{Messages: -1, Recipients: -1}
 	own, err := d.Store.Submitted(ctx, account.ID, unset)
 	if err != nil {
 		return LimitState{}, err
 	}
+
+	if in.Change != nil {
+		partial.Keep(ctx, "messages", &in.Change.Messages, own.Messages)
+		partial.Keep(ctx, "recipients", &in.Change.Recipients, own.Recipients)
+		if err := d.Store.SetSubmissionLimit(ctx, account.Address, *in.Change); err != nil {
+			return LimitState{}, err
+		}
+		own.SubmissionLimit = *in.Change
+	}
+
 	state, err := d.Store.Submitted(ctx, account.ID, d.Settings.SubmissionLimit())
 	return LimitState{account.Address, state.Messages, state.Recipients, state.Used.Messages,
 		state.Used.Recipients, state.Until, own.SubmissionLimit}, err

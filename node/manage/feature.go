@@ -30,6 +30,10 @@ func (d *Directory) Feature() feature.Part {
 			"group.add", "group.remove", "group.set", "imap.submitter", "imap.withhold", "password.add",
 			"password.remove", "session.end", "token.add", "token.remove", "vacation.set",
 		},
+		Once: []string{
+			"account.add", "account.disable", "account.import", "account.password", "database.convert",
+			"database.create", "database.drop", "database.feed", "database.restore", "session.end",
+		},
 		Data: accountData,
 		None: feature.Findings | feature.Jobs,
 	}

@@ -33,6 +33,7 @@ func (d *Directory) groupOperations() map[string]control.Operation {
 // groupChange is the request and the result of the operations that change a group.
 type groupChange struct {
 	storage.Group
+	Join     []string `json:"join,omitempty"`   // members to add
 	Leave    []string `json:"leave,omitempty"`  // people to take out, by any of their addresses
 	Strict   bool     `json:"strict,omitempty"` // refuse addresses that do not exist
 	Warnings []string `json:"warnings,omitempty"`
@@ -47,6 +48,9 @@ func (d *Directory) changingGroup(
 	store func(context.Context, storage.Group) error,
 ) func(context.Context, groupChange) (groupChange, error) {
 	return func(ctx context.Context, in groupChange) (groupChange, error) {
+		in.Members = slices.DeleteFunc(append(in.Members, in.Join...), func(member string) bool {
+			return slices.Contains(in.Leave, member)
+		})
 		for _, address := range in.Leave {
 			if err := d.leaveGroup(ctx, &in, address); err != nil {
 				return in, err

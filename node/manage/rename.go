@@ -53,16 +53,18 @@ func (d *Directory) FollowRename(ctx context.Context, r storage.Renamed) error {
 // RenameWithheld moves an account's disabled IMAP capabilities to its new address, or deletes them
 // if there is none.
 func (d *Directory) RenameWithheld(ctx context.Context, r storage.Renamed) error {
-	now, err := d.withheld(ctx)
-	renamed, changed := map[string][]string{}, false
-	for address, capabilities := range now.Accounts {
-		renamed[r.Of(address)] = capabilities
-		changed = changed || r.Of(address) != address
-	}
-	if err != nil || !changed {
-		return err
-	}
-	delete(renamed, "")
-	now.Accounts = renamed
-	return d.SaveSetting(ctx, imap.WithheldSetting, now)
+	return d.Dispatcher.Edit(ctx, func(ctx context.Context) error {
+		now, err := d.withheld(ctx)
+		renamed, changed := map[string][]string{}, false
+		for address, capabilities := range now.Accounts {
+			renamed[r.Of(address)] = capabilities
+			changed = changed || r.Of(address) != address
+		}
+		if err != nil || !changed {
+			return err
+		}
+		delete(renamed, "")
+		now.Accounts = renamed
+		return d.SaveSetting(ctx, imap.WithheldSetting, now)
+	})
 }

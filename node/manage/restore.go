@@ -123,13 +123,15 @@ func (d *Directory) restoreSettings(ctx context.Context, name string, text []byt
 }
 
 func (d *Directory) restoreWithheld(ctx context.Context, address string, capabilities []string) error {
-	now, err := d.withheld(ctx)
-	if err != nil {
-		return err
-	}
-	if now.Accounts == nil {
-		now.Accounts = map[string][]string{}
-	}
-	now.Accounts[address] = capabilities
-	return d.SaveSetting(ctx, imap.WithheldSetting, now)
+	return d.Dispatcher.Edit(ctx, func(ctx context.Context) error {
+		now, err := d.withheld(ctx)
+		if err != nil {
+			return err
+		}
+		if now.Accounts == nil {
+			now.Accounts = map[string][]string{}
+		}
+		now.Accounts[address] = capabilities
+		return d.SaveSetting(ctx, imap.WithheldSetting, now)
+	})
 }

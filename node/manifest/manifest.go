@@ -316,6 +316,7 @@ func (a *Applier) Feature() feature.Part {
 		Operations: a.Operations(),
 		Reads:      []string{"settings.list", "settings.try"},
 		Changes:    []string{"settings.apply"},
+		Once:       []string{"settings.apply"}, // its steps are dispatched
 		None:       feature.Pages | feature.Findings | feature.Jobs,
 	}
 }

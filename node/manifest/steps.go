@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -46,9 +47,9 @@ func stepsBetween(now, wanted settingsText, admin string, level int) (steps []St
 		if d.AliasOf != old.AliasOf || d.Delimiter != old.Delimiter || d.CatchAll != old.CatchAll {
 			step("domain.set", manage.DomainChange{
 				Name:      name,
-				AliasOf:   &d.AliasOf,
-				Delimiter: &d.Delimiter,
-				CatchAll:  &d.CatchAll,
+				AliasOf:   ifChanged(old.AliasOf, d.AliasOf),
+				Delimiter: ifChanged(old.Delimiter, d.Delimiter),
+				CatchAll:  ifChanged(old.CatchAll, d.CatchAll),
 			}, "set the address resolution of %s", name)
 		}
 		if d.NoDirectory != old.NoDirectory {
@@ -91,8 +92,8 @@ func stepsBetween(now, wanted settingsText, admin string, level int) (steps []St
 		if a.QuotaBytes != old.QuotaBytes || a.QuotaMessages != old.QuotaMessages {
 			step("account.quota", manage.QuotaChange{
 				Address:  address,
-				Bytes:    &a.QuotaBytes,
-				Messages: &a.QuotaMessages,
+				Bytes:    ifChanged(old.QuotaBytes, a.QuotaBytes),
+				Messages: ifChanged(old.QuotaMessages, a.QuotaMessages),
 			}, "set the quota of %s to %d bytes, %d messages", address, a.QuotaBytes,
 				a.QuotaMessages)
 		}
@@ -209,35 +210,36 @@ func laterSteps(now, wanted settingsText, err *error) (steps []Step) {
 		if old.same(g) {
 			continue
 		}
-		operation := "group.add"
+		operation, in := "group.add", g.request()
 		if there {
 			operation = "group.set"
+			stored := old.request()
+			maps.DeleteFunc(in, func(key string, value any) bool { return reflect.DeepEqual(value, stored[key]) })
 		}
-		step(operation, map[string]any{
-			"address": address,
-			"name":    g.Name,
-			"owner":   g.Owner,
-			"senders": g.Senders,
-			"send_as": g.SendAs,
-			"members": g.Members,
-			"listed":  g.Listed,
-		}, "set the group %s", address)
+		in["address"] = address
+		step(operation, in, "set the group %s", address)
 	}
 	for address, f := range sorted(wanted.Forwards) {
 		old, there := now.Forwards[address]
 		if there && old.Keep != f.Keep || !sameNames(old.Targets, f.Targets) {
-			step("forward.set", storage.Forward{Address: address, Targets: f.Targets, Keep: f.Keep},
-				"forward the mail of %s to %s", address, strings.Join(f.Targets, ", "))
+			in := map[string]any{"address": address}
+			if !there || old.Keep != f.Keep {
+				in["keep"] = f.Keep
+			}
+			if !sameNames(old.Targets, f.Targets) {
+				in["targets"] = f.Targets
+			}
+			step("forward.set", in, "forward the mail of %s to %s", address, strings.Join(f.Targets, ", "))
 		}
 	}
 	for scope, p := range sorted(wanted.Spam) {
-		if now.Spam[scope] != p {
+		if old := now.Spam[scope]; old != p {
 			in := antispam.PolicyChange{
 				Scope:  scope,
-				Mode:   &p.Mode,
-				Junk:   &p.Junk,
-				Defer:  &p.Defer,
-				Reject: &p.Reject,
+				Mode:   ifChanged(old.Mode, p.Mode),
+				Junk:   ifChanged(old.Junk, p.Junk),
+				Defer:  ifChanged(old.Defer, p.Defer),
+				Reject: ifChanged(old.Reject, p.Reject),
 			}
 			step("spam.policy", in, "set the spam policy for %s", scope)
 		}
@@ -277,6 +279,19 @@ func checkDialects(now, wanted settingsText) error {
 		}
 	}
 	return nil
+}
+
+// ifChanged returns nil for an unchanged value, which a step must not send: another request may change it.
+func ifChanged[T comparable](old, wanted T) *T {
+	if old == wanted {
+		return nil
+	}
+	return &wanted
+}
+
+func (g settingsGroup) request() map[string]any {
+	return map[string]any{"name": g.Name, "owner": g.Owner, "senders": g.Senders, "send_as": g.SendAs,
+		"members": g.Members, "listed": g.Listed}
 }
 
 func (g settingsGroup) same(h settingsGroup) bool {

@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"trivet/internal/auth/remoteauth"
+	"trivet/internal/base/partial"
 	"trivet/internal/base/textutil"
+	"trivet/internal/storage/dispatch"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -27,8 +29,47 @@ type CheckedRoute struct {
 }
 
 func (s *Sender) setRoute(ctx context.Context, in NewRoute) (out CheckedRoute, err error) {
-	route := in.QueueRoute
-	out.Warning, err = s.checkEffect(ctx, &route)
+	load := func(ctx context.Context) (*storage.QueueRoute, error) {
+		routes, err := s.Store.Routes(ctx)
+		for _, r := range routes {
+			if r.Sender == in.Sender && strings.EqualFold(r.Domain, in.Domain) {
+				return &r, err
+			}
+		}
+		return nil, err
+	}
+	prepare := func(before *storage.QueueRoute) (route storage.QueueRoute, err error) {
+		request := in.keeping(ctx, before)
+		route = request.QueueRoute
+		out, err = s.prepareRoute(ctx, &route, request)
+		return route, err
+	}
+
+	err = dispatch.Replace(ctx, s.Dispatcher, load, prepare, s.Store.SetRoute)
+	return out, err
+}
+
+// keeping returns the request with the values that it omits, if the stored route has the same host.
+func (r NewRoute) keeping(ctx context.Context, before *storage.QueueRoute) NewRoute {
+	if before == nil || !strings.EqualFold(before.Host, r.Host) {
+		return r
+	}
+
+	partial.Keep(ctx, "tls", &r.TLS, before.TLS)
+	partial.Keep(ctx, "user", &r.User, before.User)
+	partial.Keep(ctx, "share", &r.Shared, before.Shared)
+	partial.Keep(ctx, "implicit-tls", &r.ImplicitTLS, before.ImplicitTLS)
+	partial.Keep(ctx, "connections", &r.Connections, before.Connections)
+	partial.Keep(ctx, "rate", &r.Rate, before.Rate)
+	partial.Keep(ctx, "send-as", &r.SendAs, before.SendAs)
+	partial.Keep(ctx, "one-signature", &r.OneSignature, before.OneSignature)
+	partial.Keep(ctx, "port", &r.Port, before.Port)
+	return r
+}
+
+// prepareRoute checks a route, and adds its secrets.
+func (s *Sender) prepareRoute(ctx context.Context, route *storage.QueueRoute, in NewRoute) (out CheckedRoute, err error) {
+	out.Warning, err = s.checkEffect(ctx, route)
 	if err != nil {
 		return out, err
 	}
@@ -40,12 +81,12 @@ func (s *Sender) setRoute(ctx context.Context, in NewRoute) (out CheckedRoute, e
 		}
 		route.SendAs = local + "@" + domain
 	}
-	if err := s.addSecrets(ctx, &route, in); err != nil {
+	if err := s.addSecrets(ctx, route, in); err != nil {
 		return out, err
 	}
 
 	if in.Check {
-		out.Seen, err = s.tryRoute(ctx, &route, s.requestToken)
+		out.Seen, err = s.tryRoute(ctx, route, s.requestToken)
 		if err != nil {
 			return out, control.Invalid("check the route", "%s; nothing was changed",
 				strings.Join(append(out.Seen, err.Error()), "; "))
@@ -53,7 +94,7 @@ func (s *Sender) setRoute(ctx context.Context, in NewRoute) (out CheckedRoute, e
 	}
 
 	out.QueueRoute = in.QueueRoute
-	return out, s.Store.SetRoute(ctx, route)
+	return out, nil
 }
 
 // whileHosted explains a route to a hosted domain that does not share it. It serves the mail that is

@@ -58,6 +58,7 @@ func (s *Sender) Feature(receiving func() smtp.Config) feature.Part {
 		Reads:      []string{"gateway.list", "queue.list", "queue.show", "route.list", "secondary.list", "trace"},
 		Changes: []string{"gateway.add", "gateway.remove",
 			"queue.change", "route.remove", "route.set", "secondary.add", "secondary.remove"},
+		Once: []string{"queue.change", "route.set"},
 		Jobs: feature.Loop("deliver queued mail", work.Requested, func(ctx context.Context) {
 			s.Run(ctx, receiving())
 		}),

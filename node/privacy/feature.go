@@ -19,6 +19,7 @@ func (s *Service) Feature() feature.Part {
 			"account.erase", "archive.auditor", "archive.hold", "archive.release", "archive.retain",
 			"archive.search", "erasure.scrub",
 		},
+		Once:    []string{"account.erase", "archive.search", "erasure.scrub"},
 		Streams: s.Route,
 		Pages: func(shell *web.Shell) error {
 			s.Mount(shell)

@@ -82,7 +82,7 @@ func (a *API) call(r *http.Request, e endpoint, do control.Operation) (result an
 	if len(body) == 0 {
 		body = []byte("{}")
 	}
-	// Catch up first: the client's previous request may have gone to another node.
+	// Lists and the check of rights need the current state too, and the dispatcher runs only changes.
 	if err := a.ReadBarrier(ctx); err != nil {
 		return nil, err
 	}

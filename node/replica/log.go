@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"trivet/internal/base/work"
+	"trivet/internal/storage/dispatch"
 	"trivet/internal/storage/precondition"
 	"trivet/raft"
 	"trivet/storage"
@@ -77,6 +78,8 @@ type proposer interface {
 var _ storage.Log = replicatedLog{}
 
 func (l replicatedLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
+	dispatch.BeforeWrite(ctx)
+
 	begun := time.Now()
 	result, err := l.propose(ctx, command, begun.Add(l.retryFor))
 	l.observe(time.Since(begun), err)

@@ -17,6 +17,7 @@ import (
 	"trivet/internal/base/work"
 	"trivet/internal/feature/encryption"
 	"trivet/internal/feature/gate"
+	"trivet/internal/storage/dispatch"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/datadir"
@@ -35,6 +36,8 @@ type Replica struct {
 	Disk     *datadir.DiskSpace
 	Gate     *gate.Gate     // for Trivet's own packages
 	Memory   *memory.Budget // for requests
+
+	Dispatcher *dispatch.Dispatcher // for Trivet's own packages
 
 	pending    map[string]*pendingListener
 	names      nameCache
@@ -56,6 +59,8 @@ type Config struct {
 func Open(c Config, observer storage.SQLObserver) (r *Replica, err error) {
 	g := &gate.Gate{Clock: gate.NewClock(clock.New())}
 	r = &Replica{Config: c, Gate: g, Now: g.Clock.Now, Disk: &datadir.DiskSpace{Path: string(c.Dir)}}
+	// The log's index advances after the caches are reset, and the store's before.
+	r.Dispatcher = dispatch.New(r.ReadBarrier, func() uint64 { return r.Raft.Status().Applied })
 	r.pending = pendingListeners(c.Listeners)
 	r.Memory = memory.New(int64(c.Settings.RequestMemory))
 	if r.failpoint, err = parseFailpoints(os.Getenv(FailpointVariable)); err != nil {

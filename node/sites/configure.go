@@ -5,18 +5,22 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/pelletier/go-toml/v2"
+
+	"trivet/hosting/rules"
 	"trivet/hosting/sitelog"
+	"trivet/internal/base/partial"
+	"trivet/node/control"
 	"trivet/storage"
 )
 
 func (s *Service) configure(ctx context.Context, in Setup) (*description, error) {
-	// A follower that is behind would compare the new rules with outdated ones.
-	if err := s.ReadBarrier(ctx); err != nil {
-		return nil, err
-	}
-
 	site, err := s.Authorize(ctx, in.Name, storage.SiteOwner)
+	if err == nil && partial.Omits(ctx, "rules") && in.Rules != nil {
+		*in.Rules, err = mergeShortRules(ctx, site, *in.Rules)
+	}
 	if err == nil {
 		err = cmp.Or(CheckEnvironment(&in.Environment), s.checkSetup(ctx, in))
 	}
@@ -40,16 +44,44 @@ func (s *Service) configure(ctx context.Context, in Setup) (*description, error)
 	return s.describe(ctx, site, warnings...), nil
 }
 
+// shortRule is what --proxy and --allow can say.
+type shortRule struct{ Proxy, Allow []string }
+
+func parseShortRule(text string) (_ shortRule, ok bool) {
+	var file struct{ Rule []shortRule }
+	err := toml.NewDecoder(strings.NewReader(text)).DisallowUnknownFields().Decode(&file)
+	if err != nil || len(file.Rule) == 0 {
+		return shortRule{}, err == nil
+	}
+	return file.Rule[0], len(file.Rule) == 1
+}
+
+// mergeShortRules keeps the one of --proxy and --allow that a request omits. It refuses to replace rules
+// that say more, because the rest would be lost.
+func mergeShortRules(ctx context.Context, site *storage.Site, text string) (string, error) {
+	stored, short := parseShortRule(site.Rules)
+	wanted, valid := parseShortRule(text)
+	if !short || !valid {
+		return "", control.Invalid("", "the rules of %s say more than --proxy and --allow can; change them with --rules", site.Name)
+	}
+
+	partial.Keep(ctx, "proxy", &wanted.Proxy, stored.Proxy)
+	partial.Keep(ctx, "allow", &wanted.Allow, stored.Allow)
+	return rules.ForAll(wanted.Proxy, wanted.Allow), nil
+}
+
 // storeChange changes a site's settings. It logs and returns the ways in which that widens access.
 func (s *Service) storeChange(
 	ctx context.Context, site *storage.Site, change storage.SiteChange,
 ) (warnings []string, _ error) {
 	wider := map[string][]string{}
-	for _, e := range site.Environments {
-		wider[e.Name] = s.Server.CheckChange(ctx, e.Name, change)
-	}
-
-	if err := s.Store.Sites.Configure(ctx, change); err != nil {
+	err := s.Dispatcher.Edit(ctx, func(ctx context.Context) error {
+		for _, e := range site.Environments {
+			wider[e.Name] = s.Server.CheckChange(ctx, e.Name, change)
+		}
+		return s.Store.Sites.Configure(ctx, change)
+	})
+	if err != nil {
 		return nil, err
 	}
 

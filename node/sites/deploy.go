@@ -66,7 +66,7 @@ func (s *Service) Deploy(
 	if err != nil {
 		return nil, err
 	}
-	return s.switchTo(ctx, site, environment, number, false)
+	return s.switchTo(s.Dispatcher.Begin(ctx), site, environment, number, false)
 }
 
 // uploader identifies who is limited to one upload at a time, so that nobody holds all slots: an

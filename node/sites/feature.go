@@ -24,6 +24,7 @@ func (s *Service) Feature() feature.Part {
 			"site.recreate", "site.remove", "site.restore", "site.rollback", "site.settings",
 			"site.token.add", "site.token.remove",
 		},
+		Once: []string{"site.promote", "site.recreate", "site.rollback"},
 		Streams: func(mux *http.ServeMux) {
 			mux.HandleFunc("POST "+PathDeploy, s.ServeDeploy)
 			mux.HandleFunc("POST "+restore.PathDeployment, RestoreHandler(s))

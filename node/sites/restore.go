@@ -88,7 +88,7 @@ func (r restorer) restoreDeployment(ctx context.Context, in restore.Deployment, 
 	if err != nil {
 		return nil, err
 	}
-	return r.sites.switchTo(ctx, site, in.Environment, number, true)
+	return r.sites.switchTo(r.sites.Dispatcher.Begin(ctx), site, in.Environment, number, true)
 }
 
 // findDeployment returns the number of an equal deployment that the site still has, or 0.

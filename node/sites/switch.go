@@ -80,11 +80,6 @@ func (s *Service) rollback(ctx context.Context, in Rollback) (*Result, error) {
 func (s *Service) switchTo(
 	ctx context.Context, site *storage.Site, environment string, number int, rollback bool,
 ) (*Result, error) {
-	// A follower that is behind would compare the deployment under outdated rules.
-	if err := s.ReadBarrier(ctx); err != nil {
-		return nil, err
-	}
-
 	site, err := s.WithEnvironment(ctx, site, environment)
 	if err != nil {
 		return nil, err
@@ -110,7 +105,7 @@ func (s *Service) switchTo(
 	if result.Notes, err = s.prepare(ctx, to); err != nil {
 		return nil, err
 	}
-	result.Notes = slices.Concat(wider, result.Notes, to.notes())
+	result.Notes = append(result.Notes, to.notes()...)
 	if err := s.forms.makeTables(ctx, to); err != nil {
 		if !s.committed(ctx, to) {
 			return nil, err
@@ -118,14 +113,39 @@ func (s *Service) switchTo(
 		result.Notes = append(result.Notes, "a form will not work: "+err.Error())
 	}
 	by := journal.Actor(ctx)
-	err = s.Store.Sites.Switch(ctx, site.ID, environment, number, by)
+	wider, err = s.storeSwitch(ctx, to, wider)
 	if err := s.Spread(ctx, err); err != nil {
 		return nil, err
 	}
 	s.LogOf(site.ID).Add(sitelog.Entry{Environment: environment, Level: sitelog.Info,
 		Text: fmt.Sprintf("switched to deployment %d by %s", number, by)})
 	s.logWarnings(site, environment, wider)
+	result.Notes = slices.Concat(wider, result.Notes)
 	return result, nil
+}
+
+// storeSwitch completes a switch, and adds to known the ways in which it widens access. It checks that
+// again, because the site may have changed while the deployment was prepared.
+func (s *Service) storeSwitch(ctx context.Context, to Switch, known []string) (wider []string, err error) {
+	environment := to.Environment.Name
+	err = s.Dispatcher.Edit(ctx, func(ctx context.Context) error {
+		site, err := s.WithEnvironment(ctx, to.Site, environment)
+		if err != nil {
+			return err
+		}
+
+		wider, err = s.Server.CheckAccess(ctx, site, environment, to.Deployment, to.Rollback)
+		if err != nil {
+			if !s.committed(ctx, to) {
+				return notDeployed(err)
+			}
+			wider = append(wider, err.Error())
+		}
+		return s.Store.Sites.Switch(ctx, site.ID, environment, to.Deployment.Number, journal.Actor(ctx))
+	})
+
+	wider = slices.DeleteFunc(wider, func(note string) bool { return slices.Contains(known, note) })
+	return append(known, wider...), err
 }
 
 // notes describes the parts of the deployment that have no effect.

@@ -102,9 +102,7 @@ func (s *Service) listClients(ctx context.Context, _ control.Nothing) (c Clients
 }
 
 func (s *Service) rotateKey(ctx context.Context, in Rotation) (out Rotated, err error) {
-	if err = s.ReadBarrier(ctx); err == nil { // a stale read could bring back a revoked key
-		out.KeyID, err = s.Issuer.Rotate(ctx, in.Revoke)
-	}
+	out.KeyID, err = s.Issuer.Rotate(ctx, in.Revoke)
 	if err == nil && in.Revoke {
 		_, err = s.Store.Identities.RevokeDevices(ctx, directory.AllAccounts, 0)
 	}

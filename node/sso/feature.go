@@ -16,6 +16,7 @@ func (s *Service) Feature() feature.Part {
 			"sso.oauth.on", "sso.oidc", "sso.relink", "sso.remove", "sso.rotate", "sso.sync",
 			"sso.unlink",
 		},
+		Once: []string{"sso.confirm", "sso.relink", "sso.sync"},
 		Effects: map[string]work.Effect{
 			"sso.ldap": work.Requested,
 			"sso.oidc": work.Requested,

@@ -9,6 +9,7 @@ import (
 	"trivet/backup"
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/internal/storage/dispatch"
 	"trivet/internal/storage/tier"
 	"trivet/internal/storage/tier/bucket"
 	"trivet/node/backups"
@@ -72,21 +73,15 @@ func (s *Service) status(ctx context.Context, _ control.Nothing) (Status, error)
 }
 
 func (s *Service) set(ctx context.Context, in Change) (Status, error) {
-	if err := s.node.ReadBarrier(ctx); err != nil {
-		return Status{}, err
-	}
-	var policy tier.Policy
 	var trial backups.Trial
-	var err error
-	if in.Off {
-		err = s.checkSpace(ctx)
-	} else {
-		policy, trial, err = s.tryChange(ctx, in)
+	prepare := func(before tier.Policy) (policy tier.Policy, err error) {
+		if in.Off {
+			return policy, s.checkSpace(ctx)
+		}
+		policy, trial, err = s.tryChange(ctx, before, in)
+		return policy, err
 	}
-	if err == nil {
-		err = s.tier.Configure(ctx, policy)
-	}
-	if err != nil {
+	if err := dispatch.Replace(ctx, s.node.Dispatcher, s.tier.Policy, prepare, s.tier.Configure); err != nil {
 		return Status{}, err
 	}
 	s.note(ctx, nil)
@@ -96,10 +91,7 @@ func (s *Service) set(ctx context.Context, in Change) (Status, error) {
 }
 
 // tryChange returns the changed policy, after all nodes have tested its destination.
-func (s *Service) tryChange(ctx context.Context, in Change) (p tier.Policy, trial backups.Trial, err error) {
-	if p, err = s.tier.Policy(ctx); err != nil {
-		return p, trial, err
-	}
+func (s *Service) tryChange(ctx context.Context, p tier.Policy, in Change) (_ tier.Policy, trial backups.Trial, err error) {
 	in.Where = cmp.Or(in.Where, p.Location)
 	if in.Access == (backup.Access{}) && p.Location != "" {
 		in.Access, err = bucket.Access(p.Destination)
@@ -148,6 +140,7 @@ func (s *Service) Feature() feature.Part {
 		Operations: s.Operations(),
 		Reads:      []string{"tier.status"},
 		Changes:    []string{"tier.claim", "tier.repair", "tier.set"},
+		Once:       []string{"tier.claim", "tier.repair", "tier.set"},
 		Effects: map[string]work.Effect{
 			"tier.claim":  work.External,
 			"tier.repair": work.External,

@@ -77,6 +77,7 @@ func (z *Zones) Feature() feature.Part {
 			"dkim.activate", "dkim.remove", "dkim.rotate", "domain.provider.remove",
 			"domain.provider.set", "domain.publish",
 		},
+		Once: []string{"dkim.rotate", "domain.provider.remove", "domain.provider.set", "domain.publish"},
 		Effects: map[string]work.Effect{
 			"domain.check":        work.Requested,
 			"domain.provider.set": work.Requested,

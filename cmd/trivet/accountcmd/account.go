@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/base/partial"
 	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/config"
-	"trivet/node/control"
 	"trivet/node/manage"
 	"trivet/node/privacy"
 	"trivet/storage"
@@ -258,22 +258,16 @@ func (c accountCommands) accountLimitCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		operation := "account.limit"
 		in := manage.LimitChange{Address: address}
 		if flags.Changed("messages") || flags.Changed("recipients") {
 			if *messages < -1 || *recipients < -1 {
 				return cli.UsageOf(cmd, fmt.Errorf("a limit must be -1 (default), 0 (unlimited) or more"))
 			}
-			// A node of an earlier release does not report the account's own limits.
-			before := manage.LimitState{Own: storage.SubmissionLimit{Messages: -1, Recipients: -1}}
-			err := c.Ask(cmd.Context(), "account.limit.show", control.Named{Name: address}, &before)
-			if err != nil {
-				return err
-			}
-			cli.Inherit(cmd, "messages", messages, before.Own.Messages)
-			cli.Inherit(cmd, "recipients", recipients, before.Own.Recipients)
+			operation = partial.Name(operation, flags)
 			in.Change = &storage.SubmissionLimit{Messages: *messages, Recipients: *recipients}
 		}
-		return cli.Call(c.Invocation, cmd, "account.limit", in, func(w io.Writer, out manage.LimitState) {
+		return cli.Call(c.Invocation, cmd, operation, in, func(w io.Writer, out manage.LimitState) {
 			fmt.Fprintf(w,
 				"%s has sent %d messages to %d recipients since %s and may send %s to %s an hour\n",
 				out.Address, out.UsedMessages, out.UsedRecipients,

@@ -1,15 +1,16 @@
 package accountcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/base/partial"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/storage"
@@ -47,31 +48,26 @@ func (f *groupFlags) register(cmd *cobra.Command) {
 	flags.BoolVar(&f.sendAs, "send-as", false, "its members may send in its name")
 }
 
-// apply copies the flags that were given into g. If all is set, as for a new group, it copies the
+// request returns the keys of the flags that were given. If all is set, as for a new group, it has the
 // defaults too.
-func (f *groupFlags) apply(cmd *cobra.Command, g *storage.Group, all bool) error {
-	given := func(name string) bool { return all || cmd.Flags().Changed(name) }
-	if given("name") {
-		g.Name = f.name
+func (f *groupFlags) request(cmd *cobra.Command, address string, all bool) (map[string]any, error) {
+	var g storage.Group
+	if err := g.Senders.UnmarshalText([]byte(f.senders)); err != nil {
+		return nil, cli.UsageOf(cmd, fmt.Errorf("--senders must be anyone, local, members or listed"))
 	}
-	if given("owner") {
-		g.Owner = f.owner
-	}
-	if given("send-as") {
-		g.SendAs = f.sendAs
-	}
-	if given("allow") {
-		g.Listed = f.allow
-	}
-	if given("senders") {
-		if err := g.Senders.UnmarshalText([]byte(f.senders)); err != nil {
-			return cli.UsageOf(cmd, fmt.Errorf("--senders must be anyone, local, members or listed"))
+
+	in := map[string]any{"address": address}
+	add := func(flag, key string, value any) {
+		if all || cmd.Flags().Changed(flag) {
+			in[key] = value
 		}
 	}
-	if g.Owner == "" {
-		g.Owner = "postmaster" + g.Address[strings.LastIndexByte(g.Address, '@'):]
-	}
-	return nil
+	add("name", "name", f.name)
+	add("owner", "owner", cmp.Or(f.owner, "postmaster"+address[strings.LastIndexByte(address, '@'):]))
+	add("send-as", "send_as", f.sendAs)
+	add("allow", "listed", f.allow)
+	add("senders", "senders", g.Senders)
+	return in, nil
 }
 
 // addressArguments validates a local address followed by recipient addresses.
@@ -112,25 +108,22 @@ func (c addressCommands) groupAddCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		g := storage.Group{Address: addresses[0], Members: addresses[1:]}
-		if err := f.apply(cmd, &g, true); err != nil {
+		in, err := f.request(cmd, addresses[0], true)
+		if err != nil {
 			return err
 		}
-		return c.changeGroup(cmd.Context(), "group.add", g)
+
+		in["members"] = addresses[1:]
+		return c.changeGroup(cmd.Context(), "group.add", in)
 	}
 	return cmd
 }
 
-func (c addressCommands) changeGroup(ctx context.Context, operation string, g storage.Group, leaving ...string) error {
+func (c addressCommands) changeGroup(ctx context.Context, operation string, in map[string]any) error {
 	var out struct {
 		storage.Group
 		Warnings []string `json:"warnings,omitempty"`
 	}
-	in := struct {
-		storage.Group
-		Name  string   `json:"name"`  // sent even if empty, to clear the name
-		Leave []string `json:"leave"` // the node finds their other addresses
-	}{g, g.Name, leaving}
 	if err := c.Ask(ctx, operation, in, &out); err != nil {
 		return err
 	}
@@ -163,17 +156,13 @@ func (c addressCommands) groupSetCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		var g storage.Group
-		if err := c.Ask(cmd.Context(), "group.show", control.Named{Name: address}, &g); err != nil {
+		in, err := f.request(cmd, address, false)
+		if err != nil {
 			return err
 		}
-		if err := f.apply(cmd, &g, false); err != nil {
-			return err
-		}
-		g.Members = slices.DeleteFunc(append(g.Members, joining...), func(m string) bool {
-			return slices.Contains(leaving, m)
-		})
-		return c.changeGroup(cmd.Context(), "group.set", g, leaving...)
+
+		in["join"], in["leave"] = joining, leaving
+		return c.changeGroup(cmd.Context(), partial.Name("group.set", cmd.Flags()), in)
 	}
 	return cmd
 }

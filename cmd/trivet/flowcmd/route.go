@@ -7,12 +7,12 @@ import (
 	"io"
 	"net"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
 	"trivet/internal/auth/remoteauth"
+	"trivet/internal/base/partial"
 	"trivet/node/control"
 	"trivet/node/outbound"
 	"trivet/storage"
@@ -72,10 +72,11 @@ func (c flowCommands) routeSetCommand() *cobra.Command {
 			return err
 		}
 
-		if err := c.inheritRoute(cmd, &in.QueueRoute, in.Host != args[1]); err != nil {
-			return err
+		var omitted []string
+		if in.Host == args[1] {
+			omitted = []string{"port"}
 		}
-		return cli.Call(c.Invocation, cmd, "route.set", in, printSetRoute)
+		return cli.Call(c.Invocation, cmd, partial.Name("route.set", flags, omitted...), in, printSetRoute)
 	}
 	return cmd
 }
@@ -107,30 +108,6 @@ func printSetRoute(w io.Writer, r outbound.CheckedRoute) {
 		whom = "the addresses of " + r.Domain + " that are not here"
 	}
 	fmt.Fprintf(w, "mail %s %s goes to %s, port %d\n", routeDirection(r.Sender), whom, r.Host, r.Port)
-}
-
-// inheritRoute fills in the settings that the command line omits from the existing route, if that
-// route has the same host.
-func (c flowCommands) inheritRoute(cmd *cobra.Command, r *storage.QueueRoute, hasPort bool) error {
-	var routes []storage.QueueRoute
-	err := c.Ask(cmd.Context(), "route.list", control.Nothing{}, &routes)
-	for _, before := range routes {
-		if before.Sender == r.Sender && strings.EqualFold(before.Domain, r.Domain) &&
-			strings.EqualFold(before.Host, r.Host) {
-			cli.Inherit(cmd, "tls", &r.TLS, before.TLS)
-			cli.Inherit(cmd, "user", &r.User, before.User)
-			cli.Inherit(cmd, "share", &r.Shared, before.Shared)
-			cli.Inherit(cmd, "implicit-tls", &r.ImplicitTLS, before.ImplicitTLS)
-			cli.Inherit(cmd, "connections", &r.Connections, before.Connections)
-			cli.Inherit(cmd, "rate", &r.Rate, before.Rate)
-			cli.Inherit(cmd, "send-as", &r.SendAs, before.SendAs)
-			cli.Inherit(cmd, "one-signature", &r.OneSignature, before.OneSignature)
-			if !hasPort {
-				r.Port = before.Port
-			}
-		}
-	}
-	return err
 }
 
 func routeDirection(sender bool) string {

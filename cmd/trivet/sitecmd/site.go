@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pelletier/go-toml/v2"
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
 	"trivet/hosting/rules"
+	"trivet/internal/base/partial"
 	"trivet/node/control"
 	"trivet/node/sites"
 	"trivet/storage"
@@ -102,48 +102,27 @@ func (c siteCommands) configure(cmd *cobra.Command, name string, in setupFlags) 
 		return cli.UsageOf(cmd, errors.New("rules apply to all environments; leave out --on"))
 	}
 
-	err := in.read(name)
-	if err == nil && short {
-		in.Rules, err = c.changedShortRules(cmd, in)
-	}
-	if err != nil {
+	if err := in.read(name); err != nil {
 		return err
+	}
+
+	operation := "site.configure"
+	if short {
+		upstreams := slices.DeleteFunc(in.proxy, func(url string) bool { return url == "" })
+		in.Rules = new(rules.ForAll(upstreams, in.allow))
+		operation = partial.Name(operation, cmd.Flags(), "rules")
 	}
 
 	var site description
-	if err := c.Ask(cmd.Context(), "site.configure", in.Setup, &site); err != nil {
+	if err := c.Ask(cmd.Context(), operation, in.Setup, &site); err != nil {
 		return err
 	}
 
-	err = c.Print(site, func(w io.Writer) { printSite(w, site) })
+	err := c.Print(site, func(w io.Writer) { printSite(w, site) })
 	for _, warning := range site.Warnings {
 		fmt.Fprintln(c.Err, "trivet: warning:", warning)
 	}
 	return err
-}
-
-// changedShortRules keeps the one of --proxy and --allow that is not given. It refuses to replace rules
-// that say more, because the rest would be lost.
-func (c siteCommands) changedShortRules(cmd *cobra.Command, in setupFlags) (*string, error) {
-	var site storage.Site
-	if err := c.Ask(cmd.Context(), "site.show", control.Named{Name: in.Name}, &site); err != nil {
-		return nil, err
-	}
-
-	var now struct {
-		Rule []struct{ Proxy, Allow []string }
-	}
-	err := toml.NewDecoder(strings.NewReader(site.Rules)).DisallowUnknownFields().Decode(&now)
-	if err != nil || len(now.Rule) > 1 {
-		return nil, fmt.Errorf("the rules of %s say more than --proxy and --allow can; change them with --rules", in.Name)
-	}
-
-	for _, rule := range now.Rule {
-		cli.Inherit(cmd, "proxy", &in.proxy, rule.Proxy)
-		cli.Inherit(cmd, "allow", &in.allow, rule.Allow)
-	}
-	upstreams := slices.DeleteFunc(in.proxy, func(url string) bool { return url == "" })
-	return new(rules.ForAll(upstreams, in.allow)), nil
 }
 
 func (c siteCommands) removeCommand() *cobra.Command {

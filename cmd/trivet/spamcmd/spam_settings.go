@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/base/partial"
 	"trivet/node/antispam"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -206,33 +207,17 @@ func (c spamCommands) dnsblAddCommand() *cobra.Command {
 			}
 			l.Codes[code] = p
 		}
-		if err := c.inheritList(cmd, &l); err != nil {
-			return err
-		}
+
 		var out senders.Settings
-		if err := c.Ask(cmd.Context(), "spam.settings", antispam.SettingsChange{AddList: &l},
-			&out); err != nil {
+		operation := partial.Name("spam.settings", cmd.Flags())
+		if err := c.Ask(cmd.Context(), operation, antispam.SettingsChange{AddList: &l}, &out); err != nil {
 			return err
 		}
+
+		l = out.Lists[len(out.Lists)-1] // with the values that it has kept
 		return c.Print(l, func(w io.Writer) { printLists(w, []senders.List{l}) })
 	}
 	return cmd
-}
-
-// inheritList fills in the settings that the command line omits from the existing block list of the
-// same zone.
-func (c spamCommands) inheritList(cmd *cobra.Command, l *senders.List) error {
-	var now senders.Settings
-	err := c.Ask(cmd.Context(), "spam.settings.show", control.Nothing{}, &now)
-	for _, before := range now.Lists {
-		if before.Zone == l.Zone {
-			cli.Inherit(cmd, "domains", &l.Kind, before.Kind)
-			cli.Inherit(cmd, "points", &l.Points, before.Points)
-			cli.Inherit(cmd, "code", &l.Codes, before.Codes)
-			cli.Inherit(cmd, "label", &l.Label, before.Label)
-		}
-	}
-	return err
 }
 
 func (c spamCommands) dnsblList(cmd *cobra.Command, _ []string) error {

@@ -97,30 +97,42 @@ func (s *Service) Troubled(ctx context.Context) (names []string, total int, _ er
 // Connect replaces the addresses of a database in one role, and creates the tables for it. Unless the
 // actor is an administrator, new addresses must be the actor's own.
 func (s *Service) Connect(ctx context.Context, actor storage.Account, name string, role Role, addresses []string) error {
+	grant, err := s.Prepare(ctx, actor, name, role, addresses)
+	if grant == nil {
+		return err
+	}
+	return grant(ctx)
+}
+
+// Prepare is [Service.Connect] up to its last write, which grant makes. grant is nil after an error, and
+// if there are no addresses.
+func (s *Service) Prepare(
+	ctx context.Context, actor storage.Account, name string, role Role, addresses []string,
+) (grant func(context.Context) error, _ error) {
 	l, err := s.owned(ctx, actor, name)
 	switch {
 	case err != nil:
-		return err
+		return nil, err
 	case s.cfg.Store.Level() < state.Level:
-		return refuse(storage.KindUnavailable, "this needs feature level %d; upgrade all nodes", state.Level)
+		return nil, refuse(storage.KindUnavailable, "this needs feature level %d; upgrade all nodes", state.Level)
 	case len(addresses) > maxGrants:
-		return invalid("a database can have %d addresses of each kind", maxGrants)
+		return nil, invalid("a database can have %d addresses of each kind", maxGrants)
 	}
 	grants := make([]state.Grant, len(addresses))
 	for i, address := range addresses {
 		if grants[i], err = s.grantFor(ctx, actor, l, role, address); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if len(grants) == 0 { // nothing in the database may prevent this
 		if err := s.state.Grant(ctx, l.Database, role, nil); err != nil || role == Receive {
-			return err
+			return nil, err
 		}
 	}
 	if err := s.setUp(ctx, l, role, grants); err != nil || len(grants) == 0 {
-		return err
+		return nil, err
 	}
-	return s.state.Grant(ctx, l.Database, role, grants)
+	return func(ctx context.Context) error { return s.state.Grant(ctx, l.Database, role, grants) }, nil
 }
 
 func (s *Service) setUp(ctx context.Context, l state.Link, role Role, grants []state.Grant) error {

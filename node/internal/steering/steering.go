@@ -41,6 +41,7 @@ func Feature(members *cluster.Membership, f *balancer.Front) feature.Part {
 		},
 		Reads:   []string{failover.OpHAProxy, failover.OpKeepalived, failover.OpPreference},
 		Changes: []string{failover.OpDNS, failover.OpPrefer},
+		Once:    []string{failover.OpDNS},
 		Effects: map[string]work.Effect{failover.OpDNS: work.Requested},
 		Peers:   map[string]http.Handler{pathDescribe: control.PeerHandler(p.answerDescribe)},
 		Findings: []feature.Check{

@@ -43,7 +43,7 @@ func (p Accounts) offboard(ctx context.Context, in OffboardRequest) (out Offboar
 			return err
 		}
 
-		if err := errors.Join(handOver(ctx, d, v.Entries), p.passMailOn(ctx, d, in)); err != nil {
+		if err := errors.Join(p.handOver(ctx, d, v.Entries), p.passMailOn(ctx, d, in)); err != nil {
 			return fmt.Errorf("%s is locked out, but the rest is incomplete; correct this and repeat: %w", v.Address, err)
 		}
 		return nil
@@ -69,10 +69,11 @@ func (p Accounts) newDeparture(ctx context.Context, a storage.Account, in Offboa
 	return d, cmp.Or(KeepAdministrator(ctx, p.Store, a), p.checkLoop(ctx, forward))
 }
 
-func handOver(ctx context.Context, d feature.Departure, entries []Entry) (err error) {
+func (p Accounts) handOver(ctx context.Context, d feature.Departure, entries []Entry) (err error) {
 	for _, e := range entries {
 		if e.view.Leave != nil {
-			err = errors.Join(err, e.view.Leave(ctx, d, e.item))
+			leave := func(ctx context.Context) error { return e.view.Leave(ctx, d, e.item) }
+			err = errors.Join(err, p.Dispatcher.Edit(ctx, leave))
 		}
 	}
 	return err

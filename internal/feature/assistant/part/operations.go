@@ -172,9 +172,6 @@ func (a assistants) show(ctx context.Context, in Ref) (Details, error) {
 }
 
 func (a assistants) remove(ctx context.Context, in Ref) (control.Removed, error) {
-	if err := a.ReadBarrier(ctx); err != nil { // it may have signed in at another node just now
-		return control.Removed{}, err
-	}
 	found, owner, err := a.find(ctx, in)
 	if err != nil {
 		return control.Removed{}, err

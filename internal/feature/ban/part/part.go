@@ -62,6 +62,7 @@ func Feature(peers *sites.Service, authenticator func() *auth.Authenticator, gua
 		},
 		Reads:   []string{"ban.list"},
 		Changes: []string{"ban.add", "ban.lift"},
+		Once:    []string{"ban.add", "ban.lift"},
 		Peers: map[string]http.Handler{
 			peerList: sites.PeerHandler(func(context.Context, control.Nothing) ([]Entry, error) { return b.local(), nil }),
 			peerLift: sites.PeerHandler(func(_ context.Context, n netip.Prefix) (bool, error) { return b.liftLocal(n), nil }),

@@ -41,6 +41,7 @@ func Feature(r *replica.Replica, scheduler *backups.Scheduler) feature.Part {
 		Operations: control.Merge(ShowPolicy.Bind(p.policy), Require.Bind(p.require), Rotate.Bind(p.rotate)),
 		Reads:      []string{ShowPolicy.Name},
 		Changes:    []string{Require.Name, Rotate.Name},
+		Repairs:    []string{Rotate.Name},
 		Peers:      map[string]http.Handler{pathState: http.HandlerFunc(serveState)},
 		Findings: []feature.Check{
 			{Topic: health.Encryption, Run: p.findings},

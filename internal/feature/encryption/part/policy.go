@@ -26,10 +26,6 @@ func (p part) policy(ctx context.Context, _ control.Nothing) (policy encryption.
 }
 
 func (p part) require(ctx context.Context, in Requirement) (encryption.Policy, error) {
-	if err := p.ReadBarrier(ctx); err != nil {
-		return encryption.Policy{}, err
-	}
-
 	policy, err := p.policy(ctx, control.Nothing{})
 	if err != nil || in == (Requirement{}) {
 		return policy, err

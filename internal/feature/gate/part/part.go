@@ -48,6 +48,8 @@ func Feature(r *replica.Replica, changes *journal.Journal) feature.Part {
 			ShowClock.Bind(p.showClock), ConfirmClock.Bind(p.confirmClock)),
 		Reads:     []string{ListWaiting.Name, ShowClock.Name},
 		Changes:   []string{Activate.Name, ConfirmClock.Name},
+		Once:      []string{Activate.Name},
+		Repairs:   []string{ConfirmClock.Name},
 		Peers:     map[string]http.Handler{pathReport: http.HandlerFunc(p.serveReport)},
 		Pages:     p.mount,
 		Findings:  p.checks(),

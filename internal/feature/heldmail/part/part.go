@@ -50,6 +50,7 @@ func Feature(store *storage.Store, settings func(context.Context) (sender.Settin
 		Operations: control.Merge(List.Bind(h.list), Release.Bind(h.release), Remove.Bind(h.remove)),
 		Reads:      []string{List.Name},
 		Changes:    []string{Release.Name, Remove.Name},
+		Once:       []string{Release.Name, Remove.Name},
 		Findings:   []feature.Check{{Topic: health.Spam, Slow: true, Run: h.findings}},
 		Data:       accountData,
 		None:       feature.Pages | feature.Jobs,
