@@ -1,6 +1,7 @@
 package hosting
 
 import (
+	"context"
 	"crypto/tls"
 	"net"
 	"net/http"
@@ -9,48 +10,38 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/egress"
 	"trivet/hosting/proxy"
+	"trivet/internal/auth/clients"
 	"trivet/internal/base/plaintext"
 )
 
-func peerOf(r *http.Request) netip.Addr {
-	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero value is in no network
-	return peer.Addr().Unmap().WithZone("")
-}
-
-// client returns a request's client address and scheme. It follows forwarding headers only through
-// trusted proxies, starting with the nearest.
-func (t *table) client(r *http.Request) (client netip.Addr, scheme string) {
-	client, scheme = peerOf(r), "http"
-	trusted := t.proxies.Contains(client)
-	if r.TLS != nil || trusted && plaintext.ClaimsTLS(r) {
+// client returns a request's client address and scheme. It believes only trusted proxies.
+func (t *table) client(r *http.Request) (_ netip.Addr, scheme string) {
+	scheme = "http"
+	if r.TLS != nil || t.proxies.Contains(clients.Peer(r)) && plaintext.ClaimsTLS(r) {
 		scheme = "https"
 	}
-	if !trusted {
-		return client, scheme
-	}
-	hops := strings.Split(strings.Join(r.Header["X-Forwarded-For"], ","), ",")
-	for _, hop := range slices.Backward(hops) {
-		if hop = strings.TrimSpace(hop); hop == "" || !t.proxies.Contains(client) {
-			break
-		}
-		client = parseHop(hop)
-	}
-	return client, scheme
+	return clients.Of(r, t.proxies).Address, scheme
 }
+
+// Clients returns the check of HTTP clients. It is for Trivet's own packages, and may change.
+func (s *Server) Clients() *clients.Checker { return &s.checker }
+
+func (s *Server) trustedProxies(ctx context.Context) egress.Networks { return s.table(ctx).proxies }
 
 // Forwarded returns a request of a trusted proxy as its client has made it: RemoteAddr is the
 // client's, and TLS is not nil if the client has used HTTPS. It returns other requests unchanged.
 func (s *Server) Forwarded(r *http.Request) *http.Request {
 	t := s.table(r.Context())
-	if len(t.proxies) == 0 || !t.proxies.Contains(peerOf(r)) {
+	if len(t.proxies) == 0 || !t.proxies.Contains(clients.Peer(r)) {
 		return r
 	}
 
 	client, scheme := t.client(r)
-	local := peerOf(r).IsLoopback()
+	local := clients.Peer(r).IsLoopback()
 	if client.IsLoopback() && !local {
-		client = peerOf(r) // only this machine has the rights of loopback
+		client = clients.Peer(r) // only this machine has the rights of loopback
 	}
 
 	ctx := r.Context()
@@ -64,19 +55,6 @@ func (s *Server) Forwarded(r *http.Request) *http.Request {
 		forwarded.TLS = &tls.ConnectionState{}
 	}
 	return forwarded
-}
-
-// parseHop parses an X-Forwarded-For entry. An invalid entry becomes 0.0.0.0 rather than the
-// proxy's own address, which rules are likely to allow.
-func parseHop(hop string) netip.Addr {
-	if host, _, err := net.SplitHostPort(hop); err == nil {
-		hop = host
-	}
-	address, err := netip.ParseAddr(hop)
-	if err != nil {
-		return netip.IPv4Unspecified()
-	}
-	return address.Unmap().WithZone("")
 }
 
 // Header fields that upstreams assume were set by their proxy.

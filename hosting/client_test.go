@@ -4,6 +4,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"trivet/internal/auth/clients"
 	"trivet/internal/base/plaintext"
 )
 
@@ -37,7 +38,7 @@ func TestForwarded(t *testing.T) {
 		}
 
 		got := f.server.Forwarded(r)
-		if peerOf(got).String() != test.client || (got.TLS != nil) != test.secure {
+		if clients.Peer(got).String() != test.client || (got.TLS != nil) != test.secure {
 			t.Errorf("got client %s, secure %t; want %+v", got.RemoteAddr, got.TLS != nil, test)
 		}
 		if plaintext.Allowed(got) != plaintext.Allowed(r) {

@@ -48,6 +48,7 @@ var (
 	localPath    = lazyregexp.New(`^/([^/\\\s][^\\\s]*)?$`)
 	sameOrigin   http.CrossOriginProtection
 
+	errBanned   = refuse(http.StatusForbidden, "your address is banned here, and cannot log in; ask the administrator")
 	errInsecure = refuse(http.StatusForbidden, "logging in needs https")
 	errUnlisted = refuse(http.StatusForbidden, "logging in is not enabled for this host name; "+
 		"an administrator can list it with 'trivet site settings --login-names'")
@@ -78,7 +79,7 @@ func (v *Visit) setCookie(w http.ResponseWriter, name, value string, life time.D
 func (v *Visit) identify(r *http.Request) error {
 	sealed := v.cookie(r, passCookie)
 	dropOwnCookies(r.Header)
-	if sealed == "" || !v.takesTickets(v.host) {
+	if sealed == "" || v.banned || !v.takesTickets(v.host) {
 		return nil
 	}
 	p, err := v.unseal(r.Context(), sealed, passCookie)
@@ -118,6 +119,9 @@ func crossOrigin(r *http.Request) bool {
 func (v *Visit) requireUser(r *http.Request) error {
 	if v.User.ID != 0 {
 		return nil
+	}
+	if v.banned {
+		return errBanned
 	}
 	if !v.private() {
 		return errInsecure

@@ -14,6 +14,7 @@ import (
 	"trivet/hosting/rules"
 	"trivet/hosting/sitelog"
 	"trivet/hosting/static"
+	"trivet/internal/auth/clients"
 	"trivet/storage"
 )
 
@@ -65,6 +66,7 @@ type Server struct {
 	cfg                Config
 	cache              *static.Cache
 	trusted, untrusted *proxy.Transports
+	checker            clients.Checker
 	forms              budget
 
 	rebuilding sync.Mutex
@@ -77,6 +79,7 @@ func New(cfg Config) *Server {
 		Gate:    priority.NewGate(),
 		trusted: proxy.NewTransports(cfg.Trusted), untrusted: proxy.NewTransports(cfg.Untrusted)}
 	s.current.Store(&table{catalogue: &storage.SiteCatalogue{}})
+	s.checker = clients.Checker{Bans: cfg.Store, Proxies: s.trustedProxies}
 	return s
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"trivet/egress"
+	"trivet/internal/auth/clients"
 	"trivet/internal/base/lazyregexp"
 	"trivet/storage"
 )
@@ -130,11 +131,9 @@ func refuseLoop(w http.ResponseWriter, _ *http.Request) {
 // exists, every name qualifies, since the installation's names are unknown. Requests through a
 // front proxy qualify too, because the proxy has its own host table.
 func (s *Server) showsPages(t *table, r *http.Request, host string) bool {
-	peer := peerOf(r)
-	relayed := r.Header["X-Forwarded-For"] != nil || r.Header["Forwarded"] != nil ||
-		r.Header["X-Real-Ip"] != nil || r.Header["X-Forwarded-Proto"] != nil
+	peer := clients.Peer(r)
 	anyName := len(t.hosts)+len(t.webmail) == 0 && t.catalogue.Settings[SettingHadSites] == ""
 	return anyName || Reserved(t.catalogue, host) ||
-		relayed && !egress.IsPublic(peer) || t.proxies.Contains(peer) ||
+		clients.Relayed(r) && !egress.IsPublic(peer) || t.proxies.Contains(peer) ||
 		s.cfg.Node.OwnsName(r.Context(), host)
 }

@@ -47,6 +47,7 @@ type Visit struct {
 	passedOn bool   // see [Visit.passesOn]
 	problem  string // error text for the site's log
 	note     string // logged if there is no problem
+	banned   bool   // the client gets only what needs no login
 }
 
 // refusal is an error response. The visitor sees text, and cause goes to the log.
@@ -65,6 +66,7 @@ func (e *environment) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e, err := e.settled(r.Context())
 	v := &Visit{environment: e, Site: e.site, Environment: e.SiteEnvironment, asked: r.URL}
 	v.Client, v.Scheme = e.table.client(r)
+	_, v.banned = e.server.checker.Check(r)
 	v.encoder = coding.NewWriter(w, r)
 	defer v.encoder.Release()
 	v.exchange, r = pace.Begin(v.encoder, r)

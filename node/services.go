@@ -45,6 +45,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		Directory:  n.servicesOf,
 		Hosts:      n.sites.Server,
 		Forwarded:  n.sites.Server.Forwarded,
+		Clients:    n.sites.Server.Clients(),
 		Store:      n.Store,
 		Now:        n.Now,
 		Host:       n.LinkHost,

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"trivet/auth"
+	"trivet/internal/auth/clients"
 	"trivet/internal/base/httplog"
 	"trivet/web/keepalive"
 )
@@ -68,6 +69,8 @@ type Config struct {
 	// Forwarded, if set, replaces the request of a trusted proxy by that of its client. It applies to
 	// all requests but those for sites.
 	Forwarded func(*http.Request) *http.Request
+	// Clients, if set, checks the same requests. It is for Trivet's own packages, and may change.
+	Clients *clients.Checker
 
 	// Store keeps the sessions. If nil, no pages are served.
 	Store Store
@@ -139,7 +142,7 @@ func NewServer(cfg Config) (*Server, error) {
 	}
 
 	protection.AddInsecureBypassPattern("POST /jmap/") // nor does JMAP
-	protect := func(h http.Handler) http.Handler { return cfg.behindProxies(protection.Handler(h)) }
+	protect := func(h http.Handler) http.Handler { return cfg.checkClient(cfg.behindProxies(protection.Handler(h))) }
 	handler := protect(mux)
 	if cfg.Hosts != nil {
 		pageless := s.newMux(cfg, registry)
@@ -168,6 +171,28 @@ func NewServer(cfg Config) (*Server, error) {
 	}
 	return s, nil
 }
+
+// checkClient refuses banned clients before any handler can log them in. It also refuses the metrics to
+// an unknown client, who would otherwise have the private address of its proxy.
+func (cfg Config) checkClient(next http.Handler) http.Handler {
+	if cfg.Clients == nil {
+		return next
+	}
+
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch origin, banned := cfg.Clients.Check(r); {
+		case origin.Relayed && r.URL.Path == "/metrics":
+			answer(w, http.StatusForbidden, "only for loopback and private networks, and a proxy hides this client; see 'trivet doctor'")
+		case banned && !slices.Contains(monitoringPaths, r.URL.Path):
+			answer(w, http.StatusForbidden, origin.Address.String()+" is banned here; ask the administrator")
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+// monitoringPaths have no login, and answer a banned address too: it may be a load balancer's.
+var monitoringPaths = []string{"/healthz", "/readyz", "/readyz/mail", "/readyz/leader", "/metrics"}
 
 // behindProxies lets next see the clients of trusted proxies.
 func (cfg Config) behindProxies(next http.Handler) http.Handler {

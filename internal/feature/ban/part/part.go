@@ -67,7 +67,10 @@ func Feature(peers *sites.Service, authenticator func() *auth.Authenticator, gua
 			peerList: sites.PeerHandler(func(context.Context, control.Nothing) ([]Entry, error) { return b.local(), nil }),
 			peerLift: sites.PeerHandler(func(_ context.Context, n netip.Prefix) (bool, error) { return b.liftLocal(n), nil }),
 		},
-		Findings:  feature.Checks(health.Account, b.findings),
+		Findings: []feature.Check{
+			{Topic: health.Account, Run: b.findings},
+			{Topic: health.Setup, Scope: feature.Machine, Run: b.proxyFindings},
+		},
 		EarlyJobs: feature.Loop("update bans", work.Internal, guard),
 		None:      feature.Pages,
 	}
@@ -141,4 +144,17 @@ func (b bans) findings(ctx context.Context) []health.Finding {
 	}
 	return []health.Finding{{Check: health.Say("lockouts"), Status: health.Warn,
 		Found: health.Say("lockouts-found", health.Listed(causes)), Advice: health.Say("lockouts-advice")}}
+}
+
+// proxyFindings warns of the proxies behind which all clients share one address, and so their lock-outs.
+func (b bans) proxyFindings(ctx context.Context) (all []health.Finding) {
+	for _, proxy := range b.peers.Server.Clients().Hiding(ctx) {
+		f := health.Finding{Check: health.Say("hiding-proxy", proxy.Address), Status: health.Warn,
+			Found: health.Say("hiding-proxy-found"), Advice: health.Say("hiding-proxy-list", proxy.Address)}
+		if proxy.Listed {
+			f.Advice = health.Say("hiding-proxy-header")
+		}
+		all = append(all, f)
+	}
+	return all
 }
