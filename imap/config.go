@@ -73,8 +73,10 @@ type Config struct {
 	Logger  *slog.Logger // nil: nothing is logged
 	Version string       // product version for the ID response; may be empty
 	Limits  Limits
-	Current func() error     // returns an error while reads may be stale; nil: they never are
-	Clock   func() time.Time // for default internal dates and URL expiry; nil: time.Now
+	// AppendSize, if set, replaces Limits.AppendSize. It is called for each new connection.
+	AppendSize func() int64
+	Current    func() error     // returns an error while reads may be stale; nil: they never are
+	Clock      func() time.Time // for default internal dates and URL expiry; nil: time.Now
 	// JMAP returns the URL of a JMAP session that has the same ids and accepts a login's credential,
 	// or "". It may be nil.
 	JMAP func(context.Context, auth.Identity) string

@@ -79,11 +79,9 @@ func (srv *Server) Serve(l net.Listener) error {
 func (srv *Server) ServeAs(conn net.Conn, who auth.Identity) {
 	srv.conns.ServeLocal(conn, func(c *mailconn.Conn) {
 		s := newSession(srv, c)
-		limits := srv.limits
-		limits.AppendSize = max(limits.AppendSize, 256<<20)
 		s.Who = who
-		s.limits = &limits
-		s.AppendSize = limits.AppendSize
+		s.AppendSize = max(s.AppendSize, 256<<20)
+		s.limits.AppendSize = s.AppendSize
 		s.run()
 	})
 }

@@ -56,11 +56,16 @@ type session struct {
 }
 
 func newSession(srv *Server, conn *mailconn.Conn) *session {
+	limits := srv.limits
+	if srv.cfg.AppendSize != nil {
+		limits.AppendSize = srv.cfg.AppendSize()
+	}
+
 	s := &session{
-		server: srv, conn: conn, state: notAuthenticated, limits: &srv.limits,
+		server: srv, conn: conn, state: notAuthenticated, limits: &limits,
 		Client: command.Client{
 			Log: conn.Log, Ctx: conn.Ctx, StorageTimeout: srv.limits.Storage,
-			AppendSize: srv.limits.AppendSize, MaxMessages: srv.limits.Messages,
+			AppendSize: limits.AppendSize, MaxMessages: srv.limits.Messages,
 		},
 	}
 

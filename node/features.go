@@ -18,6 +18,7 @@ import (
 	gatepart "trivet/internal/feature/gate/part"
 	heldpart "trivet/internal/feature/heldmail/part"
 	levelpart "trivet/internal/feature/level/part"
+	policypart "trivet/internal/feature/policy/part"
 	mailpart "trivet/internal/mail/part"
 	sievepart "trivet/internal/mail/sieve/part"
 	"trivet/node/internal/steering"
@@ -68,6 +69,7 @@ func (n *Node) declareFeatures() []feature.Part {
 		n.journal.Feature(),
 		levelpart.Feature(n.Store),
 		n.manifest.Feature(),
+		policypart.Feature(n.cluster),
 		n.reports.Feature(),
 	}
 }

@@ -28,7 +28,7 @@ func (n *Node) newJMAPServer() *jmap.Server {
 
 	files := blobs.New(n.Store.Uploads, n.mail)
 	submissions := &sending.Service{Mail: n.mail, Store: n.Store.Submissions, Later: later.New(n.Store),
-		MaxSize: int64(n.Settings.MaxMessageSize), Now: n.Now}
+		MaxSize: n.maxMessageSize, Now: n.Now}
 	messages := &jmapmail.Service{Mail: n.mail, Store: n.Store, Blobs: files, MaxSize: submissions.MaxSize, Now: n.Now}
 	contacts := &jmapcontacts.Service{Groupware: n.calendars.Service, Store: n.Store.Collections,
 		OpenBlob: files.Open, Now: n.Now}

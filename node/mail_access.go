@@ -29,6 +29,8 @@ func (n *Node) makeAccessServers(authenticator *auth.Authenticator) {
 		Clock:   n.Now,
 		Current: n.Raft.Ready,
 		JMAP:    n.jmapURL,
+
+		AppendSize: n.maxMessageSize,
 	}))
 
 	cfg := mailconn.Config{

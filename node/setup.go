@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"trivet/internal/feature/policy"
 	"trivet/node/antispam"
 	"trivet/node/certs"
 	"trivet/node/cluster"
@@ -42,8 +43,11 @@ func SetUp(
 func SetUpNamed(
 	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain, service string, s config.Settings,
 ) (records []zone.Record, err error) {
+	first := initialData{admin: admin, domain: domain, service: service}
+	first.policies, s = s.CutPolicies()
+
 	err = dir.Install(s, func(partial datadir.Dir) (err error) {
-		records, err = bootstrapCluster(ctx, partial, initialData{admin: admin, domain: domain, service: service}, s)
+		records, err = bootstrapCluster(ctx, partial, first, s)
 		return err
 	})
 	return records, err
@@ -55,6 +59,7 @@ type initialData struct {
 	domain   string
 	service  string // the service name, if any
 	settings string // a settings text, if any
+	policies policy.Values
 }
 
 // bootstrapCluster bootstraps a single-node cluster, creates the domain and its administrator, and
@@ -90,6 +95,11 @@ func (n *Node) initializeCluster(ctx context.Context, first initialData) ([]zone
 
 	if err := n.createInitialData(limited, first.admin, first.domain); err != nil {
 		return nil, err
+	}
+	if len(first.policies) > 0 {
+		if err := n.SaveSetting(limited, policy.Setting, first.policies); err != nil {
+			return nil, err
+		}
 	}
 	if first.service != "" {
 		if _, err := n.cluster.SetName(limited, cluster.NameRequest{Name: first.service}); err != nil {

@@ -20,6 +20,7 @@ func (n *Node) smtpConfig() smtp.Config {
 		Logger:        n.Log,
 		TLS:           n.certs.Keyring.Exchange(),
 		Limits:        n.Settings.SMTPLimits(),
+		Policy:        n.mailPolicy,
 		Metrics:       n.metrics,
 		Refused:       n.journal.NoteRefusal,
 		Healthy:       n.Healthy,
@@ -34,14 +35,19 @@ func (n *Node) smtpConfig() smtp.Config {
 	}
 }
 
+func (n *Node) mailPolicy() submit.Policy {
+	s := n.Effective()
+	return submit.Policy{MessageBytes: int64(s.MaxMessageSize), Hourly: s.SubmissionLimit(), RevealClient: bool(s.SubmissionOrigin)}
+}
+
+func (n *Node) maxMessageSize() int64 { return int64(n.Effective().MaxMessageSize) }
+
 // submissionServer returns the SMTP server for authenticated users.
 func (n *Node) submissionServer(authenticator *auth.Authenticator) *smtp.Server {
 	c := n.smtpConfig()
 	c.TLS = n.certs.Keyring.Submission()
 	c.Auth = authenticator
 	c.Device = n.device
-	c.Submission = n.Settings.SubmissionLimit()
-	c.TellClient = bool(n.Settings.SubmissionOrigin)
 	c.Scanner = n.spam.SubmissionScanner()
 	c.Wrote = n.spam.Senders.Wrote
 	return smtp.New(c)

@@ -30,12 +30,14 @@ func SetUpByPlan(ctx context.Context, dir datadir.Dir, s config.Settings, log *s
 		return err
 	}
 
+	policies, machine := s.CutPolicies()
 	found := func(partial datadir.Dir, s config.Settings) error {
 		first, err := readInitialData(plan)
 		if err != nil {
 			return err
 		}
 
+		first.policies = policies
 		log.Info("founding a cluster", "admin", plan.Admin, "hint", "'trivet domain dns "+first.domain+"' lists its DNS records")
 		_, err = bootstrapCluster(ctx, partial, first, s)
 		return err
@@ -44,6 +46,7 @@ func SetUpByPlan(ctx context.Context, dir datadir.Dir, s config.Settings, log *s
 		return cluster.Enter(ctx, dir, s, log, plan, found)
 	}
 
+	s = machine
 	s.Node = cmp.Or(s.Node, config.NewNodeID())
 	s.Hostname = cmp.Or(s.Hostname, config.Text("mail."+textutil.DomainOf(plan.Admin)))
 	return dir.Install(s, func(partial datadir.Dir) error { return found(partial, s) })

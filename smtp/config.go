@@ -53,6 +53,9 @@ type Config struct {
 	Submission storage.SubmissionLimit
 	// TellClient puts a user's IP address into the Received field. Traces always record it.
 	TellClient bool
+	// Policy, if set, replaces Submission, TellClient and Limits.MaxMessageBytes by values that can change.
+	// It is for Trivet's own packages, and may change.
+	Policy func() submit.Policy
 	// SRSKey returns the secret for rewritten senders, which must be equal on all nodes. Without
 	// it, mail from other domains cannot be forwarded.
 	SRSKey   func(ctx context.Context) ([]byte, error)

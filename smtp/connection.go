@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"time"
@@ -221,6 +222,10 @@ func (c *connection) Write(p []byte) (int, error) {
 	if c.session.tls != nil && bytes.HasPrefix(p, sizeCapability) && c.session.isSubmission() {
 		c.write(requireTLSLine) // RFC 8689 section 2: offered only over TLS
 	}
+	if limit := c.limits.MaxMessageBytes; limit > 0 && len(p) > 4 && string(p[4:]) == "SIZE\r\n" {
+		c.write(fmt.Appendf(nil, "%sSIZE %d\r\n", p[:4], limit)) // go-smtp's own limit could not change
+		return len(p), nil
+	}
 	if bytes.HasPrefix(p, authCapability) && c.session.offersBinding() {
 		// On a separate line; see auth.Channel.BindingUnlisted. Clients use either the last AUTH
 		// line or all of them.
@@ -318,7 +323,10 @@ func (c *connection) SetWriteDeadline(time.Time) error { return nil }
 
 // newConnection returns a connection with a new session.
 func newConnection(srv *Server, conn net.Conn) *connection {
-	c := &connection{wire: newWire(conn, &srv.cfg.Limits)}
+	limits := srv.cfg.Limits
+	limits.MaxMessageBytes = srv.submitter.Policy().MessageBytes
+
+	c := &connection{wire: newWire(conn, &limits)}
 	c.session = newSession(srv, c)
 	return c
 }

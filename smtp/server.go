@@ -74,7 +74,6 @@ func New(cfg Config) *Server {
 func (s *Server) newGoSMTP() *gosmtp.Server {
 	g := gosmtp.NewServer(gosmtp.BackendFunc(backend))
 	g.Domain = s.cfg.Hostname
-	g.MaxMessageBytes = s.cfg.Limits.MaxMessageBytes
 	g.MaxRecipients = s.cfg.Limits.MaxRecipients
 	g.MaxLineLength = 0
 	g.EnableSMTPUTF8 = true

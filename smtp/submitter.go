@@ -38,6 +38,7 @@ func (c *Config) submitConfig() submit.Config {
 		Hostname: c.Hostname, Node: c.Node, Store: c.Store, Logger: c.Logger, Clock: c.Clock,
 		SpoolDir: c.SpoolDir, RevealClient: c.TellClient, SRSKey: c.SRSKey, Resolver: c.Resolver,
 		UnsubscribeLinks: c.LeaveByLink, Healthy: c.Healthy, AskShared: c.AskShared, Scanner: c.Scanner,
+		Policy: c.Policy,
 		Limits: submit.Limits{
 			MessageBytes: c.Limits.MaxMessageBytes, HeaderBytes: c.Limits.MaxHeaderBytes,
 			LineBytes: c.Limits.MaxTextLine, Hops: c.Limits.MaxReceived,

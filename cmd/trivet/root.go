@@ -28,6 +28,7 @@ import (
 	encryptioncmd "trivet/internal/feature/encryption/cmd"
 	gatecmd "trivet/internal/feature/gate/cmd"
 	levelcmd "trivet/internal/feature/level/cmd"
+	policycmd "trivet/internal/feature/policy/cmd"
 	"trivet/node/datadir"
 )
 
@@ -101,6 +102,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 			clusterCommands{c}.listenCommand(),
 			certificateCommands{c}.certificateCommand(),
 			nodeCommands{c}.settingsCommand(),
+			policycmd.Command(c),
 			backupCommands{c}.backupCommand(),
 			backupCommands{c}.restoreCommand(),
 			gatecmd.Activate(c),

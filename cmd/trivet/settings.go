@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/feature/policy"
+	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/manifest"
 )
@@ -21,6 +24,7 @@ func (c nodeCommands) settingsCommand() *cobra.Command {
 
 	apply := cli.Command("apply FILE", "Apply a settings file to the cluster; - is standard input",
 		1, 1, nil)
+	apply.Args = cobra.MatchAll(refuseSingleSetting, apply.Args)
 	dryRun := apply.Flags().Bool("dry-run", false, "only show what would change")
 	apply.RunE = func(cmd *cobra.Command, args []string) error {
 		text, err := readSettingsText(cmd.InOrStdin(), args[0])
@@ -38,6 +42,19 @@ func (c nodeCommands) settingsCommand() *cobra.Command {
 	cmd := cli.Group("settings", "Export the replicated settings as text, and apply such a text")
 	cmd.AddCommand(export, apply)
 	return cmd
+}
+
+// refuseSingleSetting leads from 'settings set NAME VALUE' to the place of that setting.
+func refuseSingleSetting(_ *cobra.Command, args []string) error {
+	named := func(k config.Key) bool { return k.Name == args[0] }
+	if len(args) != 2 || !slices.ContainsFunc(new(config.Settings).Keys(), named) {
+		return nil
+	}
+
+	if _, err := policy.Canonical(args[0], ""); err != nil {
+		return config.Usagef("%s: %w", args[0], err)
+	}
+	return config.Usagef("this command takes a file; run 'trivet policy set %s %s'", args[0], args[1])
 }
 
 // readSettingsText reads a settings file, or standard input for "-", up to the size limit of a

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"trivet/internal/base/crypt"
+	"trivet/internal/feature/policy"
 	"trivet/node/config"
 	"trivet/node/replica"
 	"trivet/storage"
@@ -42,21 +43,27 @@ func (m *Membership) Self() Host {
 	return h
 }
 
-// publishHost stores this node's details in the state if they have changed.
+// publishHost stores this node's details and its own policies in the state.
 func (m *Membership) publishHost(ctx context.Context) error {
-	value, err := json.Marshal(m.Self())
+	own, _ := m.Settings.CutPolicies()
+	if err := m.publish(ctx, policy.NodeSetting, own); err != nil {
+		return err
+	}
+	return m.publish(ctx, settingHost, m.Self())
+}
+
+// publish stores an object under a prefix and this node's ID, if it has changed.
+func (m *Membership) publish(ctx context.Context, prefix string, object any) error {
+	value, err := json.Marshal(object)
 	if err != nil {
 		return err
 	}
-	name := settingHost + m.ID()
-	before, err := m.Store.Setting(ctx, name)
-	if err == nil && bytes.Equal(before, value) {
-		return nil
-	}
-	if err != nil && storage.KindOf(err) != storage.KindNotFound {
+
+	before := json.RawMessage("{}")
+	if err := m.LoadSetting(ctx, prefix+m.ID(), &before); err != nil || bytes.Equal(before, value) {
 		return err
 	}
-	return m.Store.SetSetting(ctx, name, value)
+	return m.Store.SetSetting(ctx, prefix+m.ID(), value)
 }
 
 // host returns the details that a node has published, or KindNotFound if it has published none.

@@ -158,7 +158,7 @@ func (n *newcomer) round(ctx context.Context) error {
 }
 
 func (n *newcomer) found() error {
-	s := n.settings
+	_, s := n.settings.CutPolicies() // firstState stores them for the cluster
 	s.Node = n.nodeID(nil)
 
 	return n.dir.Install(s, func(partial datadir.Dir) error {

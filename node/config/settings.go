@@ -77,6 +77,7 @@ type Settings struct {
 	SQLEffectSize             Size
 	SQLLargeTransactions      Toggle
 	sqlGiven                  givenLimits
+	policyGiven               givenPolicies
 
 	Queue QueueSettings
 
@@ -224,8 +225,10 @@ func (s *Settings) Keys() []Key {
 		{"pack-size", "size at which a file of message bodies is sealed and the next one begun",
 			&s.PackSize},
 		{"housekeeping", "how often the leader deletes expired and unreferenced data", &s.Housekeeping},
-		{"empty-trash-after", "delete messages that have been in Trash or Junk for this long; 0: never", &s.EmptyTrashAfter},
-		{"quota-notice", "mail users whose mailbox is nine tenths full: on or off", &s.QuotaNotice},
+		{"empty-trash-after", "delete messages that have been in Trash or Junk for this long; 0: never",
+			policy(&s.EmptyTrashAfter, &s.policyGiven.trash)},
+		{"quota-notice", "mail users whose mailbox is nine tenths full: on or off",
+			policy(&s.QuotaNotice, &s.policyGiven.quotaNotice)},
 		{"scrub-hours", "local hours in which the node may rewrite its files after an erasure",
 			&s.ScrubHours},
 		{"heartbeat", "how long a node waits for its leader before it stands for election, " +
@@ -243,7 +246,8 @@ func (s *Settings) Keys() []Key {
 			&s.EgressAllow},
 		{keyMonitor, "report only: check SPF, DKIM, DMARC and spam without enforcing: on or off",
 			&s.Monitor},
-		{"max-message-size", "largest message accepted by SMTP and IMAP", &s.MaxMessageSize},
+		{"max-message-size", "largest message accepted by SMTP and IMAP",
+			policy(&s.MaxMessageSize, &s.policyGiven.size)},
 		{"max-recipients", "maximum recipients per SMTP transaction; 0: unlimited",
 			&s.MaxRecipients},
 		{"smtp-connections", "maximum concurrent SMTP connections; 0: unlimited", &s.SMTPConnections},
@@ -254,11 +258,12 @@ func (s *Settings) Keys() []Key {
 		{"smtp-refused-recipients", "maximum unknown recipients per SMTP session; 0: unlimited",
 			&s.SMTPRefusedRecipients},
 		{"submission-messages", "maximum messages per account and hour; 0: unlimited",
-			&s.SubmissionMessages},
+			policy(&s.SubmissionMessages, &s.policyGiven.messages)},
 		{"submission-recipients", "maximum recipients per account and hour; 0: unlimited",
-			&s.SubmissionRecipients},
+			policy(&s.SubmissionRecipients, &s.policyGiven.recipients)},
 		{"submission-origin", "tell recipients the address and the name of the computer that a " +
-			"user sends from: on or off", &s.SubmissionOrigin},
+			"user sends from: on or off",
+			policy(&s.SubmissionOrigin, &s.policyGiven.origin)},
 		{"imap-connections", "maximum concurrent connections of IMAP, POP3 and ManageSieve each; " +
 			"0: unlimited", &s.IMAPConnections},
 		{"imap-connections-per-address",

@@ -21,6 +21,8 @@ type tracked struct {
 	given *bool
 }
 
+func (t tracked) wasSet() bool { return *t.given }
+
 // Set implements [pflag.Value].
 func (t tracked) Set(text string) error {
 	*t.given = true
@@ -29,8 +31,8 @@ func (t tracked) Set(text string) error {
 
 // given reports whether the key is tracked and was set.
 func (k Key) given() bool {
-	t, ok := k.Value.(tracked)
-	return ok && *t.given
+	t, ok := k.Value.(interface{ wasSet() bool })
+	return ok && t.wasSet()
 }
 
 // SQLLimits returns the time and size limits for SQL clients. A default that large transactions may

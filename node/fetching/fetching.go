@@ -37,7 +37,7 @@ func New(
 	imap := r.Egress()
 	imap.Ports = []uint16{143, 993}
 	p.Service = fetch.New(fetch.Config{
-		Store: r.Store, Log: r.Log, Now: r.Now, Largest: int64(r.Settings.MaxMessageSize),
+		Store: r.Store, Log: r.Log, Now: r.Now, Largest: func() int64 { return int64(r.Effective().MaxMessageSize) },
 		Dial: imap.DialContext, Transport: r.Egress().Client().Transport,
 		Prepare: p.prepare, Notify: p.notify, Key: r.Secret("fetch.key"), PageURL: r.PageURL,
 	})

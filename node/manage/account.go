@@ -117,7 +117,7 @@ func (d *Directory) limitAccount(ctx context.Context, in LimitChange) (LimitStat
 		own.SubmissionLimit = *in.Change
 	}
 
-	state, err := d.Store.Submitted(ctx, account.ID, d.Settings.SubmissionLimit())
+	state, err := d.Store.Submitted(ctx, account.ID, d.Effective().SubmissionLimit())
 	return LimitState{account.Address, state.Messages, state.Recipients, state.Used.Messages,
 		state.Used.Recipients, state.Until, own.SubmissionLimit}, err
 }

@@ -47,6 +47,8 @@ type settingsText struct {
 	Senders   map[string]settingsSenders  `toml:"senders,omitempty" comment:"For the server (*), a domain or an account: the addresses and domains whose mail goes to the inbox, goes to Junk or is refused."`
 	Databases map[string]settingsDatabase `toml:"database,omitempty"`
 
+	Policies map[string]any `toml:"policy,omitempty" comment:"Rules for users on all nodes; an empty text restores the default."`
+
 	Web  *settingsWeb  `toml:"web,omitempty"`
 	ACME *settingsACME `toml:"acme,omitempty"`
 }

@@ -9,6 +9,9 @@ import (
 
 	"trivet/egress"
 	"trivet/hosting"
+	"trivet/internal/base/tomlflag"
+	"trivet/internal/feature/policy"
+	policypart "trivet/internal/feature/policy/part"
 	"trivet/node/certs"
 	"trivet/node/control"
 	"trivet/node/sites"
@@ -31,7 +34,7 @@ type (
 	}
 )
 
-// serverNow reads the trusted proxies and the certificate authority into s.
+// serverNow reads the policies, the trusted proxies and the certificate authority into s.
 func (a *Applier) serverNow(ctx context.Context, s *settingsText) error {
 	catalogue, err := a.Store.Sites.Catalogue(ctx)
 	if err != nil {
@@ -41,7 +44,24 @@ func (a *Applier) serverNow(ctx context.Context, s *settingsText) error {
 		s.Web = &settingsWeb{TrustedProxies: &proxies}
 	}
 
-	return a.LoadSetting(ctx, certs.SettingACME, &s.ACME)
+	return cmp.Or(a.LoadSetting(ctx, policy.Setting, &s.Policies), a.LoadSetting(ctx, certs.SettingACME, &s.ACME))
+}
+
+func policySteps(now, wanted map[string]any, step func(string, any, string, ...any)) error {
+	for name, written := range sorted(wanted) {
+		stored, _ := now[name].(string)
+
+		switch value, err := policy.Canonical(name, tomlflag.Format(written)); {
+		case err != nil:
+			return control.Invalid("apply settings", "policy %s: %v", name, err)
+		case value == stored:
+		case value == "":
+			step(policypart.Remove.Name, control.Named{Name: name}, "return %s to its default", name)
+		default:
+			step(policypart.Set.Name, policypart.Change{Name: name, Value: value}, "set %s to %s", name, value)
+		}
+	}
+	return nil
 }
 
 func webSteps(now, wanted *settingsWeb, step func(string, any, string, ...any)) error {

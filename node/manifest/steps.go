@@ -128,6 +128,9 @@ func stepsBetween(now, wanted settingsText, admin string, level int) (steps []St
 	if err := senderSteps(now, wanted, step); err != nil {
 		return nil, err
 	}
+	if err := policySteps(now.Policies, wanted.Policies, step); err != nil {
+		return nil, err
+	}
 	if err := cmp.Or(webSteps(now.Web, wanted.Web, step), acmeSteps(now.ACME, wanted.ACME, step)); err != nil {
 		return nil, err
 	}

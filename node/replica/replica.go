@@ -17,6 +17,7 @@ import (
 	"trivet/internal/base/work"
 	"trivet/internal/feature/encryption"
 	"trivet/internal/feature/gate"
+	"trivet/internal/feature/policy"
 	"trivet/internal/storage/dispatch"
 	"trivet/node/clock"
 	"trivet/node/config"
@@ -41,6 +42,7 @@ type Replica struct {
 
 	pending    map[string]*pendingListener
 	names      nameCache
+	policies   policy.Cache
 	reads      barrier.Group
 	failpoint  func(site string) error
 	servingSQL atomic.Int64 // SQL requests from other nodes in progress
@@ -150,6 +152,9 @@ func RaftConfig(
 		LeaseTimeout:     time.Duration(s.Heartbeat) * 4 / 5, // expires before another node can be elected
 	}
 }
+
+// Effective returns the settings with the cluster's current policies. The caller must not change them.
+func (r *Replica) Effective() *config.Settings { return r.policies.Effective(r.Store, &r.Settings) }
 
 // ID returns this node's name in the cluster.
 func (r *Replica) ID() string { return string(r.Settings.Node) }

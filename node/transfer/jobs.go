@@ -178,7 +178,7 @@ func (j *ImportJobs) importServer(
 		To: Account{Address: who.Address},
 		Options: migrate.Options{
 			Into:    from.Into,
-			Largest: int64(j.replica.Settings.MaxMessageSize),
+			Largest: int64(j.replica.Effective().MaxMessageSize),
 		},
 	}
 	j.begin(ctx, a, who, &mail.Moving{Source: server.Host}, o, src, func(err error) error {
@@ -320,7 +320,7 @@ func (j *ImportJobs) ImportFile(who storage.Account, mailbox string, file io.Rea
 	if err := j.spoolUpload(ctx, path, file); err != nil {
 		return err
 	}
-	largest := int64(j.replica.Settings.MaxMessageSize)
+	largest := int64(j.replica.Effective().MaxMessageSize)
 	files := migrate.Mbox{Root: path, Into: mailbox, Largest: largest, Most: maxImportFile}
 	src, err := files.Open(ctx, dir, min(maxUnpacked, availableBytes(j.replica)/maxImports))
 	if err != nil {

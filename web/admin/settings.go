@@ -2,10 +2,13 @@ package admin
 
 import "fmt"
 
-// settingsActions are the forms that preview and apply settings, and disable IMAP capabilities.
+// settingsActions are the forms that preview and apply settings, set policies, and disable IMAP capabilities.
 var settingsActions = map[string]action{
 	"settings-try":   {op: "settings.try", show: true, input: settingsText},
 	"settings-apply": {op: "settings.apply", show: true, input: settingsText},
+	"user-policy": {op: "policy.set", input: func(_ *call, f form) (any, error) {
+		return object{"name": f.text("name"), "value": f.text("value")}, nil
+	}},
 	"withhold": {op: "imap.withhold", input: func(_ *call, f form) (any, error) {
 		return object{"account": f.text("account"), "client": f.text("client"), "capabilities": f.list("capabilities"), "undo": f.on("undo"), "strict": true}, nil
 	}},
@@ -19,6 +22,10 @@ type settingsPage struct {
 	Changes  []string // made, or previewed in a dry run
 	DryRun   bool
 	Tried    bool
+	Policies []struct {
+		Name, Value string
+		Overrides   []struct{ Host, Value string }
+	}
 	Withheld struct{ Accounts, Clients map[string][]string }
 }
 
@@ -31,6 +38,9 @@ func loadSettings(c *call) (any, error) {
 				p.Changes = append(p.Changes, fmt.Sprint(step["change"]))
 			}
 		}
+	}
+	if err := c.ask("policy.list", object{}, &p.Policies); err != nil {
+		return p, err
 	}
 	if err := c.ask("imap.withheld", object{}, &p.Withheld); err != nil || p.Text != "" && (p.DryRun || c.Problem != nil) {
 		return p, err

@@ -45,7 +45,7 @@ func newFixture(t *testing.T) *fixture {
 	submitter := submit.New(submit.Config{Hostname: "mx.example.org",
 		Store: f.Store, Scripts: f.Store.Scripts(), Preferences: f.Store, Logger: quiet,
 		Clock: f.Clock.Now, Limits: submit.Limits{Hourly: storage.SubmissionLimit{Messages: 2, Recipients: 2}}})
-	f.service = New(Config{Store: f.Store, Log: quiet, Now: f.Clock.Now, Largest: 2 << 20,
+	f.service = New(Config{Store: f.Store, Log: quiet, Now: f.Clock.Now, Largest: func() int64 { return 2 << 20 },
 		Dial: new(net.Dialer).DialContext,
 		Prepare: func(ctx context.Context, m submit.Fetched) ([]storage.Delivery, error) {
 			m.Screen = func(context.Context, *submit.Transaction, *submit.Message) error { return nil }

@@ -117,7 +117,7 @@ func (p *pass) takePending(ctx context.Context) error {
 
 // take fetches one message. If only that message is at fault, it is left for the next pass.
 func (p *pass) take(ctx context.Context, key state.Key) error {
-	m, err := p.remote.Message(ctx, &p.remote.box, key.UID, p.cfg.Largest)
+	m, err := p.remote.Message(ctx, &p.remote.box, key.UID, p.cfg.Largest())
 	if err != nil {
 		return remoteFailure(err)
 	}

@@ -44,7 +44,7 @@ type Config struct {
 	Store   *storage.Store
 	Log     *slog.Logger
 	Now     func() time.Time
-	Largest int64 // bytes of a message
+	Largest func() int64 // bytes of a message
 
 	// Dial and Transport must reach only the addresses that users may reach.
 	Dial      func(ctx context.Context, network, address string) (net.Conn, error)

@@ -92,7 +92,7 @@ func (t *Transaction) prepareCopies(ctx context.Context, m *Message) (all []stor
 	}
 	if t.fromUser() {
 		all[0].Submission = &storage.Submission{Account: t.source.User.ID,
-			Recipients: int64(len(t.recipients)), Limit: t.service.cfg.Limits.Hourly}
+			Recipients: int64(len(t.recipients)), Limit: t.service.Policy().Hourly}
 	}
 	return all, nil
 }

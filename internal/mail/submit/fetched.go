@@ -30,7 +30,7 @@ func (s *Service) PrepareFetched(ctx context.Context, f Fetched) ([]storage.Deli
 			Target: storage.Recipient{Local: true, Accounts: []storage.Account{account}}}}}
 
 	// Nobody can be asked to send the message again, so only its size is a reason to refuse it.
-	lines := LineChecker{limits: &Limits{MessageBytes: s.cfg.Limits.MessageBytes,
+	lines := LineChecker{limits: &Limits{MessageBytes: s.Policy().MessageBytes,
 		HeaderBytes: s.cfg.Limits.HeaderBytes}}
 	m, err := t.Read(ctx, &checkedReader{withValidLines(f.Text), &lines}, &lines)
 	if err != nil {
@@ -64,7 +64,7 @@ func (s *Service) PrepareFetched(ctx context.Context, f Fetched) ([]storage.Deli
 	all[0].Overflow = nil
 	if recipients > 0 {
 		all[0].Submission = &storage.Submission{Account: f.User.ID, Recipients: recipients,
-			Limit: s.cfg.Limits.Hourly}
+			Limit: s.Policy().Hourly}
 	}
 	return all, nil
 }

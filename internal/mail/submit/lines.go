@@ -45,7 +45,9 @@ type LineChecker struct {
 // NewLineChecker returns a checker for one message. A message may have a bare CR or LF;
 // [Transaction.Read] converts them.
 func (s *Service) NewLineChecker(fromUser bool) LineChecker {
-	return LineChecker{limits: &s.cfg.Limits, fromUser: fromUser}
+	limits := s.cfg.Limits
+	limits.MessageBytes = s.Policy().MessageBytes
+	return LineChecker{limits: &limits, fromUser: fromUser}
 }
 
 // Err returns the first reason to refuse the message, or nil.

@@ -49,7 +49,7 @@ func (f *filterRun) withinHourlyLimit(ctx context.Context, account int64, a siev
 		return true, nil
 	}
 
-	state, err := f.store.Submitted(ctx, account, f.service.cfg.Limits.Hourly)
+	state, err := f.store.Submitted(ctx, account, f.service.Policy().Hourly)
 	messages, recipients := state.Left()
 	if f.user.ID == account {
 		messages--
@@ -94,7 +94,7 @@ func (f *filterRun) addRedirect(
 			c.fields = slices.Concat(c.fields, from.fields)
 		}
 		if a.Computed && !sent && c.leavesSystem() && f.fetchedBy.IsNull() { // fetching counts all copies
-			c.submission = &storage.Submission{Account: account, Recipients: 1, Limit: f.service.cfg.Limits.Hourly}
+			c.submission = &storage.Submission{Account: account, Recipients: 1, Limit: f.service.Policy().Hourly}
 		}
 
 		c.redirectors = append(slices.Clip(from.redirectors), account)

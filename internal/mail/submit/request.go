@@ -37,7 +37,7 @@ type Request struct {
 
 // Submitted returns an account's hourly limits, and how much of them it has used.
 func (s *Service) Submitted(ctx context.Context, account int64) (storage.SubmissionState, error) {
-	return s.cfg.Store.Submitted(ctx, account, s.cfg.Limits.Hourly)
+	return s.cfg.Store.Submitted(ctx, account, s.Policy().Hourly)
 }
 
 // Check returns the error that Send would return for the envelope of r. It does not read r.Message.

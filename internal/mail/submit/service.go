@@ -49,6 +49,8 @@ type Config struct {
 	Logger   *slog.Logger
 	Clock    func() time.Time
 	Limits   Limits
+	// Policy, if set, replaces RevealClient and two of the Limits. It is called at each use.
+	Policy   func() Policy
 	SpoolDir string // holds large messages temporarily; empty: the system's temporary directory
 
 	// Scripts runs the recipients' rules and Sieve scripts. If it is nil, Store files the copies.

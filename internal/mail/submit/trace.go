@@ -27,7 +27,7 @@ func (t *Transaction) traceFields(now time.Time, c *messageCopy) []byte {
 	}
 
 	add("Received: ")
-	if !t.fromUser() || t.service.cfg.RevealClient {
+	if !t.fromUser() || t.service.Policy().RevealClient {
 		add("from ", t.source.Helo, " (", addressLiteral(t.source.IP), ")\r\n\t")
 	}
 

@@ -80,7 +80,7 @@ func (s *Service) Begin(
 		}
 	}
 
-	state, err := s.cfg.Store.Submitted(ctx, source.User.ID, s.cfg.Limits.Hourly)
+	state, err := s.cfg.Store.Submitted(ctx, source.User.ID, s.Policy().Hourly)
 	if err != nil {
 		return nil, err
 	}

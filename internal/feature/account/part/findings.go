@@ -59,7 +59,7 @@ func (p Accounts) fullMailboxes(ctx context.Context) (names []string, _ error) {
 
 // limitedSenders lists the accounts that reached a limit in the last hour in which they sent, within a day.
 func (p Accounts) limitedSenders(ctx context.Context) ([]string, error) {
-	limit := p.Settings.SubmissionLimit()
+	limit := p.Effective().SubmissionLimit()
 	return feature.Query(ctx, p.Store, `SELECT a.address FROM submission_count c JOIN account a ON a.id = c.account_id
 		LEFT JOIN submission_limit l USING (account_id) WHERE c.hour * 3600 > ? AND NOT a.disabled AND (
 		iif(l.messages >= 0, l.messages, ?) BETWEEN 1 AND c.messages OR

@@ -12,7 +12,7 @@ import (
 
 func newAccounts(t *testing.T) (Accounts, *storagetest.Fixture, storage.Account) {
 	f := storagetest.NewFixture(t)
-	return Accounts{Replica: &replica.Replica{Store: f.Store, Now: f.Clock.Now}}, f, f.AddAccount("ann@example.org")
+	return Accounts{Replica: &replica.Replica{Config: replica.Config{Settings: config.Default()}, Store: f.Store, Now: f.Clock.Now}}, f, f.AddAccount("ann@example.org")
 }
 
 func TestQuotaNoticeComesOncePerFilling(t *testing.T) {

@@ -47,13 +47,10 @@ func (p Accounts) Feature() feature.Part {
 	}
 }
 
-func (p Accounts) jobs() (all []work.Job) {
+func (p Accounts) jobs() []work.Job {
 	every := time.Duration(p.Settings.Housekeeping)
-	if p.Settings.QuotaNotice {
-		all = append(all, work.Job{Name: "warn of full mailboxes", Effect: work.Internal, Every: every, Run: p.warnOfQuotas})
+	return []work.Job{
+		{Name: "warn of full mailboxes", Effect: work.Internal, Every: every, Run: p.warnOfQuotas},
+		{Name: "empty Trash and Junk", Effect: work.Destructive, Every: every, Run: p.emptyTrash},
 	}
-	if p.Settings.EmptyTrashAfter > 0 {
-		all = append(all, work.Job{Name: "empty Trash and Junk", Effect: work.Destructive, Every: every, Run: p.emptyTrash})
-	}
-	return all
 }

@@ -17,11 +17,16 @@ const trashBatch = 1000
 // emptyTrash deletes the messages that came into Trash or Junk long enough ago, whatever their date. It
 // spares accounts under a legal hold.
 func (p Accounts) emptyTrash(ctx context.Context) error {
+	age := time.Duration(p.Effective().EmptyTrashAfter)
+	if age <= 0 {
+		return nil
+	}
+
 	folders, err := feature.Query(ctx, p.Store, `SELECT m.id FROM mailbox m WHERE special_use IN (?, ?) AND messages
 		AND account_id NOT IN (SELECT account_id FROM legal_hold)`,
 		func(st *sqlite.Stmt) int64 { return st.ColumnInt64(0) }, string(storage.UseTrash), string(storage.UseJunk))
 
-	before := p.Now().Add(-time.Duration(p.Settings.EmptyTrashAfter))
+	before := p.Now().Add(-age)
 	for _, folder := range folders {
 		err = errors.Join(err, p.removeBefore(ctx, folder, before))
 	}

@@ -23,7 +23,7 @@ type Service struct {
 	Mail    *mail.Service
 	Store   *storage.Store
 	Blobs   Blobs
-	MaxSize int64 // of a message that can be sent, in bytes
+	MaxSize func() int64 // of a message that can be sent, in bytes
 	Now     func() time.Time
 }
 
@@ -74,7 +74,7 @@ func (s *Service) accounts(ctx context.Context, u *jmap.User) (all []jmap.Access
 	for _, id := range slices.Compact(ids) {
 		all = append(all, jmap.Access{Account: id, Value: jmap.Record{
 			"maxMailboxesPerEmail": emails.MaxMailboxes, "maxMailboxDepth": storage.MaxMailboxLevels,
-			"maxSizeMailboxName": maxName, "maxSizeAttachmentsPerEmail": email.SendableBytes(s.MaxSize),
+			"maxSizeMailboxName": maxName, "maxSizeAttachmentsPerEmail": email.SendableBytes(s.MaxSize()),
 			"emailQuerySortOptions": sortOptions, "mayCreateTopLevelMailbox": id == u.Account.ID,
 		}})
 	}

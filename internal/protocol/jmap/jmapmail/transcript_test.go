@@ -43,7 +43,7 @@ func TestTranscripts(t *testing.T) {
 	jmaptest.Transcripts(t, func(t *testing.T) (*jmaptest.Fixture, jmaptest.Commands) {
 		f := fixture{jmaptest.New(t)}
 		f.Server.Add((&jmapmail.Service{Mail: mail.New(mail.Config{Store: f.Store, Index: f.MailIndex}),
-			Store: f.Store, Blobs: fixedBlobs{}, MaxSize: 50 << 20, Now: f.Clock.Now}).Module())
+			Store: f.Store, Blobs: fixedBlobs{}, MaxSize: func() int64 { return 50 << 20 }, Now: f.Clock.Now}).Module())
 		f.Vars["A"], f.Vars["B"] = f.Vars.Expand(`"accountId":"{{ann}}"`), f.Vars.Expand(`"accountId":"{{bob}}"`)
 		for _, name := range []string{"INBOX", "Archive", "Drafts", "Junk", "Sent", "Trash"} {
 			f.Vars[name] = objectid.Mailbox(f.box(name).ID)

@@ -24,6 +24,8 @@ import (
 // MaxSize is the size of the largest message that can be sent.
 const MaxSize = 5000
 
+func maxSize() int64 { return MaxSize }
+
 // Fixture is such a server. Its state is verified when the test ends.
 type Fixture struct {
 	*jmaptest.Fixture
@@ -39,10 +41,10 @@ func New(t *testing.T) *Fixture {
 	f.Mail = mail.New(mail.Config{Store: f.Store, Index: f.MailIndex, Submissions: f.Submissions, Sender: sender,
 		DirectoryVersion: f.Revocations.Rights, Logger: f.Logger, Now: f.Clock.Now})
 	files := blobs.New(f.Uploads, f.Mail)
-	f.Server.Add((&jmapmail.Service{Mail: f.Mail, Store: f.Store, Blobs: files, MaxSize: MaxSize,
+	f.Server.Add((&jmapmail.Service{Mail: f.Mail, Store: f.Store, Blobs: files, MaxSize: maxSize,
 		Now: f.Clock.Now}).Module())
 	f.Server.Add((&sending.Service{Mail: f.Mail, Store: f.Submissions, Later: later.New(f.Store),
-		MaxSize: MaxSize, Now: f.Clock.Now}).Module())
+		MaxSize: maxSize, Now: f.Clock.Now}).Module())
 	f.Server.Add(settings.Modules(f.Store, f.Mail, files)...)
 	f.Server.Add(files.Modules()...)
 	t.Cleanup(func() { f.Sound() })

@@ -196,7 +196,7 @@ func (s *Service) setError(err error, envelope *mail.Envelope) error {
 	case refusal.Sender != "":
 		e.Type = "forbiddenFrom"
 	case refusal.Status() == submit.ErrTooLarge.Status():
-		e.Type, e.Extra = "tooLarge", jmap.Record{"maxSize": s.MaxSize}
+		e.Type, e.Extra = "tooLarge", jmap.Record{"maxSize": s.MaxSize()}
 	case refusal.Enhanced[1] == 7: // policy, such as an hourly limit
 		e.Type = "forbiddenToSend"
 	case refusal.Temporary():

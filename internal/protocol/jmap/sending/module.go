@@ -20,7 +20,7 @@ type Service struct {
 	Mail    *mail.Service
 	Store   *submissions.Store
 	Later   *later.Service
-	MaxSize int64 // of a message, in bytes
+	MaxSize func() int64 // of a message, in bytes
 	Now     func() time.Time
 }
 
@@ -42,7 +42,7 @@ func (s *Service) accounts(ctx context.Context, u *jmap.User) ([]jmap.Access, er
 	latest := s.Now().UTC().Add(mail.MaxHold).Truncate(7 * 24 * time.Hour) // the session's state rarely changes
 	return jmap.OwnAccount(jmap.Record{"maxDelayedSend": seconds, "submissionExtensions": map[string][]string{
 		"FUTURERELEASE": {strconv.Itoa(seconds), latest.Format(time.RFC3339)},
-		"SIZE":          {strconv.FormatInt(s.MaxSize, 10)}, "DSN": {}, "REQUIRETLS": {},
+		"SIZE":          {strconv.FormatInt(s.MaxSize(), 10)}, "DSN": {}, "REQUIRETLS": {},
 	}})(ctx, u)
 }
 
