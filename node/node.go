@@ -142,6 +142,7 @@ type Options struct {
 	Inherited []net.Listener // listeners handed over by the previous process
 
 	Description *founding.Description // if not nil, the node admits the machines that have it too
+	ServiceName string                // if not empty, a cluster that has never had a name takes it
 }
 
 // Open locks a data directory that was set up or joined, and opens its listeners, state and log.
@@ -229,6 +230,7 @@ func assemble(o Options, open config.Listeners) (n *Node, err error) {
 
 	n.makeParts()
 	n.cluster.Description = o.Description
+	n.cluster.WantedName = o.ServiceName
 	n.addFeatures()
 
 	if err := n.OpenLog(n.configureRaft); err != nil {

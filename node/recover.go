@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"trivet/internal/feature/gate"
+	"trivet/internal/feature/startup"
 	"trivet/node/config"
 	"trivet/node/datadir"
 	"trivet/node/replica"
@@ -31,7 +32,8 @@ type Recovered struct {
 	Held         int    `json:"held"` // recipients whose messages the lost nodes may have sent
 
 	Waiting []gate.Waiting `json:"waiting,omitempty"`
-	Loss    *LogLoss       `json:"loss,omitempty"` // set by [RecoverLog]
+	Loss    *LogLoss       `json:"loss,omitempty"`  // set by [RecoverLog]
+	Notes   []string       `json:"notes,omitempty"` // what became of the lost nodes' duties
 
 	First []storage.QueueEntry `json:"-"` // the first of the held recipients
 }
@@ -71,8 +73,7 @@ func lockStopped(ctx context.Context, dir datadir.Dir) (s config.Settings, unloc
 		return s, nil, err
 	}
 
-	s = config.Default()
-	if err := s.ReadFile(dir.SettingsFile()); err != nil {
+	if s, err = startup.Load(dir.SettingsFile()); err != nil {
 		unlock()
 		return s, nil, err
 	}
@@ -163,6 +164,10 @@ func (n *Node) recover(
 		return r, 0, err
 	}
 	if r.Waiting, err = n.recordPausedWork(ctx); err != nil {
+		return r, 0, err
+	}
+
+	if r.Notes, err = n.backups.RecoverDrills(ctx); err != nil {
 		return r, 0, err
 	}
 

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
+	"trivet/internal/feature/startup"
 	"trivet/internal/storage/tier/bucket"
-	"trivet/node/config"
 	"trivet/node/datadir"
 	"trivet/storage"
 )
@@ -23,8 +23,8 @@ func VerifyStopped(ctx context.Context, dir datadir.Dir) (storage.Verification, 
 	}
 	defer unlock()
 
-	s := config.Default()
-	if err := s.ReadFile(dir.SettingsFile()); err != nil {
+	s, err := startup.Load(dir.SettingsFile())
+	if err != nil {
 		return storage.Verification{}, err
 	}
 	if err := openKey(ctx, dir, s); err != nil {

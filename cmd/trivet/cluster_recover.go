@@ -94,6 +94,9 @@ func recoveredText(w io.Writer, r node.Recovered, dataFlag string) {
 	fmt.Fprintf(w,
 		"%s is a cluster of its own, with everything up to change %d\nThen run: trivet serve%s\n",
 		r.Node, r.AppliedIndex, dataFlag)
+	for _, note := range r.Notes {
+		fmt.Fprintln(w, note)
+	}
 	gatecmd.PrintStillWaiting(w, r.Waiting)
 
 	if r.Held == 0 {

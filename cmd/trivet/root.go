@@ -156,9 +156,10 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 
 	root.AddCommand(settingsTopic())
 
-	// The last wrapper runs first: a command switches user, then loads its key, then checks the disk.
+	// The last wrapper runs first: a command switches user, reads the variables, loads its key, and checks the disk.
 	nodeCommands{c}.guardDiskReserve(root)
 	nodeCommands{c}.withKeys(root)
+	withStartSettings(root)
 	nodeCommands{c}.runAsOwner(root)
 
 	cli.PageLists(root)

@@ -1,19 +1,23 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"strings"
 
+	"github.com/pelletier/go-toml/v2"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"trivet/cmd/trivet/cli"
 	"trivet/internal/feature/founding"
+	"trivet/internal/feature/startup"
 	"trivet/node"
 	"trivet/node/cluster"
 	"trivet/node/config"
@@ -36,10 +40,10 @@ func (c nodeCommands) startCommand() *cobra.Command {
 	flags := cmd.Flags()
 	st := &starter{nodeCommands: c, flags: flags}
 
-	flags.String(configFlag, "", "TOML `FILE` whose keys are the names of these flags")
+	flags.String(startup.ConfigFlag, "", "TOML `FILE` whose keys are the names of these flags")
 	flags.StringVar(&st.plan.Admin, "admin", "", "at founding: `ADDRESS` of the first administrator, whose domain is hosted")
 	flags.StringVar(&st.plan.AdminPasswordFile, "admin-password-file", "", "at founding: `FILE` with that administrator's password")
-	flags.StringVar(&st.plan.ServiceName, "service-name", "", "at founding: host `NAME` under which clients reach any node")
+	flags.StringVar(&st.plan.ServiceName, "service-name", "", "host `NAME` under which clients reach any node, unless the cluster has had one")
 	flags.StringVar(&st.plan.SettingsFile, "settings-file", "", "at founding: `FILE` to apply, as by 'trivet settings apply'")
 	flags.StringSliceVar(&st.members, "members", nil, "the three `NAMES` of a cluster, each HOST or HOST:PORT; the same on all")
 	flags.StringVar(&st.secretFile, "cluster-secret-file", "", "`FILE` with the members' secret of at least 32 random characters")
@@ -55,14 +59,14 @@ The command can be killed and repeated at any time.`
 }
 
 func (st *starter) run(ctx context.Context) error {
-	if err := fillFlags(st.flags); err != nil {
+	if err := startup.Fill(st.flags); err != nil {
 		return err
 	}
 
 	early, _ := st.load("") // later loads report errors
 	log := config.NewLogger(st.Err, early)
 	inherited := inheritListeners(log)
-	for _, name := range unknownVariables(st.flags, os.Environ()) {
+	for _, name := range startup.UnknownVariables(st.flags, os.Environ()) {
 		log.Warn("ignoring a variable that is no flag of 'trivet start'", "name", name)
 	}
 
@@ -74,13 +78,14 @@ func (st *starter) run(ctx context.Context) error {
 		return err
 	}
 
-	s, err := st.settings(config.Default())
+	s, err := st.settings()
 	if err != nil {
 		return err
 	}
 
 	log = config.NewLogger(st.Err, s)
-	options := node.Options{Settings: s, Log: log, Inherited: inherited, Description: st.plan.Description}
+	options := node.Options{Settings: s, Log: log, Inherited: inherited, Description: st.plan.Description,
+		ServiceName: st.plan.ServiceName}
 	return st.serve(ctx, options, func(*node.Node) error { return notifyReady(log) })
 }
 
@@ -93,7 +98,7 @@ func (st *starter) setUpIfEmpty(ctx context.Context, log *slog.Logger) error {
 			return err
 		}
 
-		s, err := st.settings(withSieve(config.Default()))
+		s, err := st.settings()
 		if err != nil {
 			return err
 		}
@@ -101,21 +106,26 @@ func (st *starter) setUpIfEmpty(ctx context.Context, log *slog.Logger) error {
 			return config.Usagef("leave out node: a member gets a new ID whenever it joins")
 		}
 
-		st.plan.Given = st.explicitKeys(s)
+		if st.plan.Given, err = st.explicitKeys(); err != nil {
+			return err
+		}
+		if !st.plan.Given(config.KeyListen) {
+			s = withSieve(s)
+		}
 		return node.SetUpByPlan(ctx, st.Dir, s, log, st.plan)
 	})
 }
 
-// explicitKeys returns a function that reports whether a flag or a prepared node.toml has set a key of s.
-func (st *starter) explicitKeys(s config.Settings) func(key string) bool {
-	defaults := config.Default()
-	standard := defaults.Keys()
-
-	differs := map[string]bool{}
-	for i, k := range s.Keys() {
-		differs[k.Name] = k.Value.String() != standard[i].Value.String()
+// explicitKeys returns a function that reports whether a flag or a prepared node.toml sets a key.
+func (st *starter) explicitKeys() (func(key string) bool, error) {
+	text, err := os.ReadFile(st.Dir.SettingsFile())
+	if err != nil && !os.IsNotExist(err) {
+		return nil, err
 	}
-	return func(key string) bool { return differs[key] || st.flags.Changed(key) }
+
+	var prepared map[string]any
+	err = toml.Unmarshal(bytes.TrimPrefix(text, []byte(config.ByteOrderMark)), &prepared)
+	return func(key string) bool { return prepared[key] != nil || st.flags.Changed(key) }, err
 }
 
 // checkPlan checks the names in the plan, and makes them canonical.
@@ -131,16 +141,15 @@ func (st *starter) checkPlan() (err error) {
 	return err
 }
 
-// settings overrides s with node.toml and the flags, and adds what a member of a cluster needs.
-func (st *starter) settings(s config.Settings) (config.Settings, error) {
-	if err := s.ReadFile(st.Dir.SettingsFile()); err != nil {
+// settings loads the settings as serve does, and adds what a member of a cluster needs.
+func (st *starter) settings() (config.Settings, error) {
+	stored := config.Default()
+	s, err := st.load(st.Dir.SettingsFile())
+	if err := cmp.Or(err, stored.ReadFile(st.Dir.SettingsFile())); err != nil {
 		return s, err
 	}
 
-	stored := s
-	if err := s.Override(st.flags); err != nil {
-		return s, err
-	}
+	s.Listen = maps.Clone(s.Listen) // all loads share the default
 	if stored.Node != "" && s.Node != stored.Node {
 		return s, config.Usagef("node is %s, but %s belongs to node %s, which cannot be renamed", s.Node, st.Dir, stored.Node)
 	}
@@ -156,7 +165,7 @@ func (st *starter) settings(s config.Settings) (config.Settings, error) {
 	case st.plan.InvitationFile != "":
 		defaultClusterListener(s.Listen, cluster.JoinSettings().Listen[config.ListenCluster])
 	}
-	return s, s.Check()
+	return s, nil
 }
 
 // defaultClusterListener sets the cluster listener to address, unless listen already has one.
@@ -202,4 +211,18 @@ func canonicalServiceName(name string) (string, error) {
 		return "", config.Usagef("--service-name: %w", err)
 	}
 	return canonical, nil
+}
+
+// withStartSettings gives start's variables to the other commands that create or convert a data directory.
+func withStartSettings(root *cobra.Command) {
+	for _, name := range []string{"setup", "cluster join", "restore", "encryption enable"} {
+		wrapCommand(root, name, func(run runFunc) runFunc {
+			return func(cmd *cobra.Command, args []string) error {
+				if err := startup.FillSettings(cmd.Flags()); err != nil {
+					return err
+				}
+				return run(cmd, args)
+			}
+		})
+	}
 }

@@ -48,6 +48,9 @@ type Part struct {
 	Holds []gate.Hold
 	// NodeRemoved cleans up after a node. It adds to report what it has done, and what is left to do.
 	NodeRemoved func(ctx context.Context, node, host string, report *control.Mentions) error
+	// NodeReplaced, if set, takes the place of NodeRemoved for a member that has lost its data and returns
+	// under a new ID. It runs on the new node, which takes over what was chosen for the old one.
+	NodeReplaced func(ctx context.Context, old string) error
 
 	// Jobs returns the background work, which starts with the mail services. EarlyJobs start before the
 	// node is ready.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"trivet/backup"
@@ -186,7 +187,10 @@ func (s *Scheduler) moveDrills(ctx context.Context, node, _ string, report *cont
 	}
 
 	if node != s.ID() {
-		if _, err := s.scheduleDrills(ctx, drills); err == nil {
+		limited, cancel := context.WithTimeout(ctx, control.Timeout/3) // the destination may be gone too
+		defer cancel()
+
+		if _, err := s.scheduleDrills(limited, drills); err == nil {
 			report.Cleared = append(report.Cleared, "its restore drills now run on node "+s.ID())
 			return nil
 		}
@@ -195,4 +199,31 @@ func (s *Scheduler) moveDrills(ctx context.Context, node, _ string, report *cont
 	report.Remaining = append(report.Remaining, fmt.Sprintf("its restore drills are off: run 'trivet backup drill --every %s' "+
 		"on another node, with --identity and --work if they need those", drills.Every.String()))
 	return s.SaveSetting(ctx, settingDrills, DrillSchedule{})
+}
+
+// inheritDrills takes over the drills of this machine's former node. If their key was lost with its data,
+// the next drill reports that.
+func (s *Scheduler) inheritDrills(ctx context.Context, old string) error {
+	var drills DrillSchedule
+	if err := s.LoadSetting(ctx, settingDrills, &drills); err != nil || drills.Node != old {
+		return err
+	}
+
+	drills.Node = s.ID()
+	return s.SaveSetting(ctx, settingDrills, drills)
+}
+
+// RecoverDrills treats the drills of any other node like those of a removed one, and says what it has done.
+func (s *Scheduler) RecoverDrills(ctx context.Context) (notes []string, _ error) {
+	var drills DrillSchedule
+	if err := s.LoadSetting(ctx, settingDrills, &drills); err != nil || drills.Node == "" || drills.Node == s.ID() {
+		return nil, err
+	}
+
+	var report control.Mentions
+	err := s.moveDrills(ctx, drills.Node, "", &report)
+	for _, note := range slices.Concat(report.Cleared, report.Remaining) {
+		notes = append(notes, "node "+drills.Node+" is gone; "+note)
+	}
+	return notes, err
 }

@@ -470,11 +470,12 @@ func (s *Scheduler) Feature() feature.Part {
 			mux.HandleFunc("POST "+PathStream, s.ServeState)
 			mux.HandleFunc("POST "+PathTier, s.ServeTier)
 		},
-		Peers:       s.PeerHandlers(),
-		Jobs:        s.backgroundJobs,
-		Findings:    []feature.Check{{Topic: health.Setup, Run: s.findings}},
-		Holds:       []gate.Hold{{List: s.waiting}},
-		NodeRemoved: s.moveDrills,
-		None:        feature.Pages,
+		Peers:        s.PeerHandlers(),
+		Jobs:         s.backgroundJobs,
+		Findings:     []feature.Check{{Topic: health.Setup, Run: s.findings}},
+		Holds:        []gate.Hold{{List: s.waiting}},
+		NodeRemoved:  s.moveDrills,
+		NodeReplaced: s.inheritDrills,
+		None:         feature.Pages,
 	}
 }

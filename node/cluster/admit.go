@@ -9,7 +9,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"regexp"
 
@@ -30,7 +29,8 @@ type joinRequest struct {
 	Request []byte `json:"request"` // PKCS #10 with its public key
 	Level   int    `json:"level"`   // feature level of its release
 
-	Encrypted bool `json:"encrypted,omitempty"` // it has a master key
+	Encrypted bool   `json:"encrypted,omitempty"` // it has a master key
+	Address   string `json:"address,omitempty"`   // its cluster address, if it has chosen one
 }
 
 // joinAnswer carries the new node's credentials.
@@ -38,11 +38,9 @@ type joinAnswer struct {
 	Certificate []byte `json:"certificate"` // DER
 	Authority   []byte `json:"authority"`   // DER
 	Replica     bool   `json:"replica"`
-	From        string `json:"from"` // IP address from which the request came
 
-	// These are as in an [offer], which a node that repeats its request can no longer get.
-	Settings  map[string]string `json:"settings,omitempty"`
-	Encrypted bool              `json:"encrypted,omitempty"`
+	// A node that repeats its request can no longer ask for the offer. Earlier releases omit its listeners.
+	offer
 }
 
 // nodeName matches the node names that are safe in certificates and file names.
@@ -122,21 +120,13 @@ func (m *Membership) admit(r *http.Request, in joinRequest) (joinAnswer, error) 
 	if err != nil {
 		return joinAnswer{}, err
 	}
-	encrypted, err := m.encrypted(ctx)
+	o, err := m.offerFor(r, in.Address)
 	if err != nil {
 		return joinAnswer{}, err
 	}
 
-	from, _, _ := net.SplitHostPort(r.RemoteAddr) // if empty, the new node determines its own address
-	m.Log.Info("a node joined", "node", in.Node, "from", from)
-	return joinAnswer{
-		Certificate: certificate,
-		Authority:   a.certificate.Raw,
-		Replica:     replica,
-		From:        from,
-		Settings:    m.inheritedSettings(),
-		Encrypted:   encrypted,
-	}, nil
+	m.Log.Info("a node joined", "node", in.Node, "from", o.From)
+	return joinAnswer{Certificate: certificate, Authority: a.certificate.Raw, Replica: replica, offer: o}, nil
 }
 
 // register redeems the invitation for a node name that has not been used. The same key may repeat

@@ -143,6 +143,9 @@ func (d described) Evict(ctx context.Context, node string) error {
 	if err := d.SaveSetting(ctx, settingReplacing, members[index].Address); err != nil {
 		return err
 	}
+	if err := d.awaitSuccessor(ctx, node, members[index].Address); err != nil {
+		return err
+	}
 	if err := d.bar(ctx, node); err != nil {
 		return err
 	}
@@ -150,7 +153,7 @@ func (d described) Evict(ctx context.Context, node string) error {
 		return replica.StorageError(err)
 	}
 
-	report := d.forget(ctx, node, "") // its host name stays in use
+	report := d.forget(ctx, node, "", d.Store.Level() >= successorLevel) // its host name stays in use
 	d.Log.Warn("removed a node that has lost its data; it joins again under a new ID", "node", node,
 		"done", report.Cleared)
 	return nil

@@ -43,11 +43,16 @@ func (m *Membership) Self() Host {
 	return h
 }
 
-// publishHost stores this node's details and its own policies in the state.
+// publishHost stores this node's details, its own policies and its listeners in the state.
 func (m *Membership) publishHost(ctx context.Context) error {
 	own, _ := m.Settings.CutPolicies()
 	if err := m.publish(ctx, policy.NodeSetting, own); err != nil {
 		return err
+	}
+	if m.Description != nil {
+		if err := m.publish(ctx, settingListen, m.clientListeners()); err != nil {
+			return err
+		}
 	}
 	return m.publish(ctx, settingHost, m.Self())
 }

@@ -72,14 +72,15 @@ var errOtherCluster = errors.New("the server does not belong to the token's clus
 	"the hash of its certificate authority differs")
 
 // askToJoin exchanges a token for credentials at the first node that answers.
-func askToJoin(ctx context.Context, t Token, name string, key *ecdsa.PrivateKey) (*credentials, joinAnswer, error) {
-	template := &x509.CertificateRequest{Subject: pkix.Name{CommonName: name}}
+func askToJoin(ctx context.Context, t Token, s config.Settings, key *ecdsa.PrivateKey) (*credentials, joinAnswer, error) {
+	template := &x509.CertificateRequest{Subject: pkix.Name{CommonName: string(s.Node)}}
 	request, err := x509.CreateCertificateRequest(rand.Reader, template, key)
 	if err != nil {
 		return nil, joinAnswer{}, fmt.Errorf("make a certificate request: %w", err)
 	}
 	var answer joinAnswer
-	in := joinRequest{Secret: t.secret[:], Node: name, Request: request, Level: storage.Level, Encrypted: crypt.On()}
+	in := joinRequest{Secret: t.secret[:], Node: string(s.Node), Request: request, Level: storage.Level,
+		Address: string(s.ClusterAddress), Encrypted: crypt.On()}
 	if err := askAny(ctx, t, pathJoin, in, &answer); err != nil {
 		return nil, answer, err
 	}
@@ -181,16 +182,41 @@ func JoinWith(
 	if err != nil {
 		return JoinResult{}, err
 	}
-	credentials, answer, err := askToJoin(ctx, t, string(s.Node), key)
+
+	result, err := enrolment{token: t, key: key, given: options.Given}.complete(ctx, dir, s)
+	result.Warnings = warnings
+	return result, err
+}
+
+// An enrolment makes an empty directory a member, for 'cluster join' and for 'start'.
+type enrolment struct {
+	token      Token
+	key        *ecdsa.PrivateKey
+	given      func(key string) bool // as in [JoinOptions]
+	unattended bool                  // nobody reads warnings
+}
+
+// complete redeems the token, and writes the node's files with what the cluster offers.
+func (e enrolment) complete(ctx context.Context, dir datadir.Dir, s config.Settings) (JoinResult, error) {
+	credentials, answer, err := askToJoin(ctx, e.token, s, e.key)
 	if err != nil {
 		return JoinResult{}, err
 	}
+	if e.unattended && answer.Encrypted && !crypt.On() {
+		return JoinResult{}, errPlainNewcomer
+	}
+
+	if e.given != nil {
+		if err := answer.apply(&s, e.given); err != nil {
+			return JoinResult{}, err
+		}
+	}
 	defaultAddress(&s, answer.From)
+
 	err = dir.Install(s, func(partial datadir.Dir) error {
-		return prepareJoined(partial, t, credentials, answer.Replica)
+		return prepareJoined(partial, e.token, credentials, answer.Replica)
 	})
-	joined := Joined{Data: string(dir), Node: string(s.Node), Replica: answer.Replica}
-	return JoinResult{Joined: joined, Listen: s.Listen, Warnings: warnings}, err
+	return JoinResult{Joined: Joined{Data: string(dir), Node: string(s.Node), Replica: answer.Replica}, Listen: s.Listen}, err
 }
 
 // prepare completes s from the cluster's offer, and checks the network.

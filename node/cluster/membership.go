@@ -42,6 +42,8 @@ type Membership struct {
 	Features []feature.Part
 	// Description, if not nil, admits the machines that have it too. It must be set before the node starts.
 	Description *founding.Description
+	// WantedName is the service name that the node was started with, if any. It is set like Description.
+	WantedName string
 
 	admitting atomic.Bool // set by Gather; the cluster port opens before the store can write
 	identity  *identity
@@ -282,6 +284,7 @@ func (m *Membership) settle(ctx context.Context) error {
 	if _, err := m.LoadNames(ctx); err != nil {
 		return err
 	}
+	m.adoptName(ctx)
 	if err := m.refreshHosts(ctx); err != nil {
 		return err
 	}
@@ -302,7 +305,7 @@ func (m *Membership) settle(ctx context.Context) error {
 	if err := m.Dir.WritePeers(members, id); err != nil {
 		return err
 	}
-	if err := m.reclaimAddress(ctx); err != nil {
+	if err := errors.Join(m.succeed(ctx), m.reclaimAddress(ctx)); err != nil {
 		return err
 	}
 	if m.Dir.Joining() {
@@ -343,7 +346,7 @@ func (m *Membership) Configure(to *raft.Config) (err error) {
 	to.Version, to.Level = m.Version, storage.Level
 	to.Listener = listener
 	to.ServerTLS, to.ClientTLS = m.identity.serverTLS, m.identity.clientTLS
-	to.Joining, to.Peers, to.Replica = m.Dir.Joining(), peers, m.Dir.Replica()
+	to.Joining, to.Peers, to.Replica = m.Dir.Joining(), m.withDescribed(peers), m.Dir.Replica()
 	to.Hosts = m.hostAddresses
 	to.Public = map[string]http.Handler{
 		pathJoin:     control.PeerHandler(m.admit),
@@ -420,7 +423,10 @@ func (m *Membership) Feature() feature.Part {
 		Peers:     m.PeerHandlers(),
 		Jobs:      feature.Loop("publish this node's details", work.Internal, m.Run),
 		EarlyJobs: feature.Loop("follow the service name", work.Internal, m.followName),
-		Findings:  []feature.Check{{Topic: health.Node, Scope: feature.Machine, Run: m.addressFindings}},
-		None:      feature.Pages,
+		Findings: []feature.Check{
+			{Topic: health.Node, Scope: feature.Machine, Run: m.addressFindings},
+			{Topic: health.Setup, Scope: feature.Machine, Run: m.descriptionFindings},
+		},
+		None: feature.Pages,
 	}
 }

@@ -20,7 +20,6 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/base/crypt"
 	"trivet/internal/base/httplog"
 	"trivet/internal/feature/founding"
 	"trivet/node/clock"
@@ -203,22 +202,8 @@ func (n *newcomer) redeem(ctx context.Context, t Token) error {
 		return err
 	}
 
-	credentials, answer, err := askToJoin(ctx, t, string(s.Node), key)
-	if err != nil {
-		return err
-	}
-	if answer.Encrypted && !crypt.On() {
-		return errPlainNewcomer
-	}
-
-	if err := inherit(&s, answer.Settings, n.plan.Given); err != nil {
-		return err
-	}
-	defaultAddress(&s, answer.From)
-
-	return n.dir.Install(s, func(partial datadir.Dir) error {
-		return prepareJoined(partial, t, credentials, answer.Replica)
-	})
+	_, err = enrolment{token: t, key: key, given: n.plan.Given, unattended: true}.complete(ctx, n.dir, s)
+	return err
 }
 
 // errPlainNewcomer takes the place of plainWarning, which nobody would read before the mail is copied.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,14 +13,13 @@ import (
 	"syscall"
 
 	"trivet/egress"
+	"trivet/internal/feature/policy"
 	"trivet/node/config"
 	"trivet/node/replica"
 )
 
-// inheritedKeys names the settings that should be the same on all nodes.
-var inheritedKeys = []string{
-	"heartbeat", "imap-message-limit", "max-message-size", "proxy-protocol", "virtual-address",
-}
+// inheritedKeys names the settings, besides the policies, that should be the same on all nodes.
+var inheritedKeys = []string{"heartbeat", "imap-message-limit", "proxy-protocol", "virtual-address"}
 
 type offerRequest struct {
 	Secret []byte `json:"secret"`
@@ -28,12 +28,14 @@ type offerRequest struct {
 // offer describes the cluster to a machine that is about to join.
 type offer struct {
 	Listen   map[string]string `json:"listen"`   // the answering node's listeners for clients
-	Settings map[string]string `json:"settings"` // its values of inheritedKeys
+	Settings map[string]string `json:"settings"` // its values of inheritedKeys, and its own policies
 	Members  []string          `json:"members"`  // cluster addresses of the nodes that are ready
 	From     string            `json:"from"`     // IP address from which the request came
 	Named    bool              `json:"named"`    // the service has a name
 
 	Encrypted bool `json:"encrypted,omitempty"` // see [Membership.encrypted]
+	// Former has the listeners that the machine had before it lost its data.
+	Former map[string]string `json:"former,omitempty"`
 }
 
 // serveOffer answers the holder of an invitation, which stays unused.
@@ -45,40 +47,64 @@ func (m *Membership) serveOffer(r *http.Request, in offerRequest) (offer, error)
 	if err != nil {
 		return offer{}, replica.StorageError(err)
 	}
-	o := offer{Listen: m.Listening().Addresses(), Settings: m.inheritedSettings(), Named: m.ServiceName() != ""}
-	for name, address := range m.Settings.Listen {
-		if portOf(address) == "0" { // any free port will do
-			o.Listen[name] = address
-		}
-	}
-	delete(o.Listen, config.ListenCluster)
-	o.From, _, _ = net.SplitHostPort(r.RemoteAddr)
+
+	o, err := m.offerFor(r, "")
 	o.Members = []string{m.address()} // the log may still have an earlier address, or none
 	for _, member := range members {
 		if member.Ready && member.ID != m.ID() {
 			o.Members = append(o.Members, member.Address)
 		}
 	}
+	return o, err
+}
 
+// offerFor returns the offer without its members. address is the machine's cluster address, if it is known.
+func (m *Membership) offerFor(r *http.Request, address string) (o offer, err error) {
+	o = offer{Listen: m.clientListeners(), Named: m.ServiceName() != ""}
+	o.From, _, _ = net.SplitHostPort(r.RemoteAddr) // if empty, the new node determines its own address
+
+	if o.Settings, err = m.inheritedSettings(r.Context()); err != nil {
+		return o, err
+	}
+	if o.Former, err = m.formerListeners(r.Context(), address); err != nil {
+		return o, err
+	}
 	o.Encrypted, err = m.encrypted(r.Context())
 	return o, err
 }
 
-// inheritedSettings returns this node's values of inheritedKeys.
-func (m *Membership) inheritedSettings() map[string]string {
-	values := map[string]string{}
+func (m *Membership) clientListeners() map[string]string {
+	listen := m.Listening().Addresses()
+	for name, address := range m.Settings.Listen {
+		if portOf(address) == "0" { // any free port will do
+			listen[name] = address
+		}
+	}
+
+	delete(listen, config.ListenCluster)
+	return listen
+}
+
+// inheritedSettings returns this node's values of inheritedKeys, and of the policies that the cluster does not set.
+func (m *Membership) inheritedSettings(ctx context.Context) (map[string]string, error) {
+	values, _ := m.Settings.CutPolicies()
+	shared, err := policy.Load(ctx, m.Store, policy.Setting)
+	for name := range shared {
+		delete(values, name)
+	}
+
 	for _, k := range m.Settings.Keys() {
 		if slices.Contains(inheritedKeys, k.Name) {
 			values[k.Name] = k.Value.String()
 		}
 	}
-	return values
+	return values, err
 }
 
 // inherit copies the cluster's values to s, except those that the operator has given.
 func inherit(s *config.Settings, values map[string]string, given func(key string) bool) error {
 	for _, k := range s.Keys() {
-		if value := values[k.Name]; value != "" && !given(k.Name) {
+		if value := values[k.Name]; value != "" && value != k.Value.String() && !given(k.Name) {
 			if err := k.Value.Set(value); err != nil {
 				return fmt.Errorf("the cluster's setting %s: %w", k.Name, err)
 			}
@@ -111,7 +137,23 @@ func (o offer) listeners(defaults config.ListenMap) config.ListenMap {
 			listen[name] = address
 		}
 	}
+
+	for name, address := range o.Former {
+		if host, _, _ := net.SplitHostPort(address); !canListen(host) || listensEverywhere(address) {
+			address = o.counterpart(address)
+		}
+		listen[name] = address
+	}
 	return listen
+}
+
+// canListen reports whether this machine has an address. A container may return with another.
+func canListen(host string) bool {
+	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+	if err == nil {
+		l.Close()
+	}
+	return err == nil
 }
 
 // isFree reports whether neither a planned listener nor another program has the port of address.

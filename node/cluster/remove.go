@@ -74,15 +74,15 @@ func (m *Membership) bar(ctx context.Context, node string) error {
 // cleanUp forgets a node together with its host name.
 func (m *Membership) cleanUp(ctx context.Context, node string) *control.Mentions {
 	h, _ := m.host(ctx, node) // a node that never ran has no host name
-	return m.forget(ctx, node, h.Name)
+	return m.forget(ctx, node, h.Name, false)
 }
 
 // forget has each feature forget a node. A step that fails is among those that are left to do.
-func (m *Membership) forget(ctx context.Context, node, host string) *control.Mentions {
+func (m *Membership) forget(ctx context.Context, node, host string, hasSuccessor bool) *control.Mentions {
 	report := &control.Mentions{Remaining: []string{"stop the node, and delete its data directory, which has all mail and keys"}}
 
 	for _, f := range m.Features {
-		if f.NodeRemoved == nil {
+		if f.NodeRemoved == nil || hasSuccessor && f.NodeReplaced != nil {
 			continue
 		}
 		if err := f.NodeRemoved(ctx, node, host, report); err != nil {

@@ -74,3 +74,10 @@ func (r *Replica) PublicName() string {
 func (r *Replica) HasName(name string) bool {
 	return strings.EqualFold(name, r.Hostname()) || slices.Contains(r.Names().All(), name)
 }
+
+// EverNamed reports whether the service has or has had a name.
+func (r *Replica) EverNamed(ctx context.Context) (bool, error) {
+	var names *Names
+	err := r.LoadSetting(ctx, settingNames, &names)
+	return names != nil, err
+}

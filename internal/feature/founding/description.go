@@ -112,3 +112,6 @@ func (d *Description) founder() string { return d.names[0] }
 func (d *Description) others() []string {
 	return slices.DeleteFunc(slices.Clone(d.names), func(name string) bool { return name == d.self })
 }
+
+// Names returns the names of all members, as HOST:PORT.
+func (d *Description) Names() []string { return slices.Clone(d.names) }

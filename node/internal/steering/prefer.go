@@ -74,6 +74,14 @@ func (p part) forgetPreferred(ctx context.Context, removed string, report *contr
 	return p.SaveSetting(ctx, settingPreferred, "")
 }
 
+func (p part) inheritPreference(ctx context.Context, old string) error {
+	var preferred string
+	if err := p.LoadSetting(ctx, settingPreferred, &preferred); err != nil || preferred != old {
+		return err
+	}
+	return p.SaveSetting(ctx, settingPreferred, p.ID())
+}
+
 func (p part) preference(ctx context.Context) (out failover.Preference, err error) {
 	out.Leader = p.Raft.Status().Leader
 	err = p.LoadSetting(ctx, settingPreferred, &out.Preferred)

@@ -48,7 +48,8 @@ func Feature(members *cluster.Membership, f *balancer.Front) feature.Part {
 			{Topic: health.Failover, Scope: feature.Machine, Run: p.balancerFindings},
 			{Topic: health.Failover, Run: p.dnsFindings},
 		},
-		NodeRemoved: p.nodeRemoved,
+		NodeRemoved:  p.nodeRemoved,
+		NodeReplaced: p.inheritPreference,
 		Jobs: func() []work.Job {
 			return []work.Job{
 				{Name: "keep dead nodes out of the DNS", Effect: work.External, Run: work.Func(p.watch)},

@@ -8,6 +8,7 @@ import (
 	"trivet/cmd/trivet/cli"
 	"trivet/internal/base/crypt"
 	"trivet/internal/feature/encryption"
+	"trivet/internal/feature/startup"
 	"trivet/node/config"
 	"trivet/node/datadir"
 )
@@ -35,11 +36,10 @@ func sourceIn(s config.Settings) encryption.Source {
 
 // settingsOf returns a node's settings, with the master key of the command line if it has one.
 func settingsOf(dir datadir.Dir, cmd *cobra.Command) (config.Settings, error) {
-	s := config.Default()
 	if err := dir.CheckSetUp(); err != nil {
-		return s, err
+		return config.Settings{}, err
 	}
-	err := s.ReadFile(dir.SettingsFile())
+	s, err := startup.Load(dir.SettingsFile())
 	if source := flagSource(cmd); source != (encryption.Source{}) {
 		s.EncryptionKeyFile, s.EncryptionKeyCommand = source.File, source.Command
 	}

@@ -1,4 +1,4 @@
-package main
+package startup
 
 import (
 	"bytes"
@@ -14,20 +14,49 @@ import (
 
 	"trivet/internal/base/lazyregexp"
 	"trivet/internal/base/tomlflag"
+	"trivet/internal/feature/encryption"
 	"trivet/node/config"
 )
 
 const (
-	configFlag     = "config"
+	// ConfigFlag names the flag of a TOML file with further flags.
+	ConfigFlag     = "config"
 	variablePrefix = "TRIVET_"
 )
 
-// commandLineOnly lists the flags that take effect before fillFlags runs.
+// commandLineOnly lists the flags that take effect before Fill runs.
 var commandLineOnly = []string{"data", "json", "help"}
 
-// fillFlags sets the flags that the command line omits from the environment, or else from --config.
+// Fill sets the flags that the command line omits from the environment, or else from --config.
 // An empty variable counts as unset, because compose files pass on unset ones like that.
-func fillFlags(flags *pflag.FlagSet) error {
+func Fill(flags *pflag.FlagSet) error {
+	if err := fillFromVariables(flags); err != nil {
+		return err
+	}
+
+	path, _ := flags.GetString(ConfigFlag)
+	return fillFromConfig(flags, path, true)
+}
+
+// FillSettings is like [Fill] for another command than start. It sets only the flags that are node settings.
+func FillSettings(flags *pflag.FlagSet) error {
+	keyFlags := []string{encryption.KeyFileSetting, encryption.KeyCommandSetting}
+	hasKey := slices.ContainsFunc(keyFlags, flags.Changed) // either replaces both
+
+	settings := pflag.NewFlagSet("", pflag.ContinueOnError)
+	for _, k := range new(config.Settings).Keys() {
+		if flag := flags.Lookup(k.Name); flag != nil && !(hasKey && slices.Contains(keyFlags, k.Name)) {
+			settings.AddFlag(flag)
+		}
+	}
+
+	if err := fillFromVariables(settings); err != nil {
+		return err
+	}
+	return fillFromConfig(settings, os.Getenv(variablePrefix+strings.ToUpper(ConfigFlag)), false)
+}
+
+func fillFromVariables(flags *pflag.FlagSet) error {
 	for _, entry := range os.Environ() {
 		name, value, _ := strings.Cut(entry, "=")
 		flag := flagOfVariable(flags, name)
@@ -39,12 +68,15 @@ func fillFlags(flags *pflag.FlagSet) error {
 			return config.Usagef("%s: %w", name, err)
 		}
 	}
+	return nil
+}
 
-	path, _ := flags.GetString(configFlag)
+// fillFromConfig reads the file at path, if there is one. Only if strict is set must each key be a flag.
+func fillFromConfig(flags *pflag.FlagSet, path string, strict bool) error {
 	if path == "" {
 		return nil
 	}
-	if err := fillFromFile(flags, path); err != nil {
+	if err := fillFromFile(flags, path, strict); err != nil {
 		return config.Usagef("config %s: %w", path, err)
 	}
 	return nil
@@ -60,7 +92,7 @@ func flagOfVariable(flags *pflag.FlagSet, variable string) *pflag.Flag {
 	return flags.Lookup(name)
 }
 
-func fillFromFile(flags *pflag.FlagSet, path string) error {
+func fillFromFile(flags *pflag.FlagSet, path string, strict bool) error {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -77,10 +109,11 @@ func fillFromFile(flags *pflag.FlagSet, path string) error {
 	}
 
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if flags.Lookup(key) == nil || key == configFlag || slices.Contains(commandLineOnly, key) {
+		unknown := flags.Lookup(key) == nil || key == ConfigFlag || slices.Contains(commandLineOnly, key)
+		if unknown && strict {
 			return fmt.Errorf("%q is not a key of this file; see 'trivet start --help'", key)
 		}
-		if flags.Changed(key) {
+		if unknown || flags.Changed(key) {
 			continue
 		}
 
@@ -94,8 +127,8 @@ func fillFromFile(flags *pflag.FlagSet, path string) error {
 // otherVariables matches those that are read elsewhere, and those that Kubernetes sets for a service.
 var otherVariables = lazyregexp.New(`^TRIVET_(DATA|REQUIRE_VOLUME|FAILPOINT|CLOCK_FILE)$|_SERVICE_HOST$|_PORT(_|$)`)
 
-// unknownVariables returns the names in an environment that look like Trivet's, but have no effect.
-func unknownVariables(flags *pflag.FlagSet, environment []string) (names []string) {
+// UnknownVariables returns the names in an environment that look like Trivet's, but have no effect.
+func UnknownVariables(flags *pflag.FlagSet, environment []string) (names []string) {
 	for _, entry := range environment {
 		name, _, _ := strings.Cut(entry, "=")
 		if strings.HasPrefix(name, variablePrefix) && flagOfVariable(flags, name) == nil && !otherVariables.MatchString(name) {
