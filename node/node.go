@@ -293,6 +293,7 @@ func (n *Node) makeParts() {
 	n.doctor.SignOn = n.sso.Findings
 	n.doctor.CheckRoute = n.outbound.CheckRoute
 	n.alerts = alerts.New(r, n.doctor, n.outbound, n.notifier)
+	n.alerts.HostNames = n.cluster.WithHostNames
 	n.directory.OnRename = n.alerts.FollowRename
 	n.directory.Alerts = n.alerts
 

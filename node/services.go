@@ -36,6 +36,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		Ready:      n.ready,
 		Serving:    n.answerCheck,
 		Applied:    func() uint64 { return n.Raft.Status().Applied },
+		HostNames:  n.cluster.WithHostNames,
 		Single:     n.Raft.Single,
 		Leads:      func() bool { _, leads := n.Raft.Term(); return leads },
 		Room:       n.Room,

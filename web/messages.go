@@ -56,7 +56,7 @@ func (p Phrase) in(language string) string {
 // verbatim or begins with an argument.
 func (v *Visit) Say(p Phrase) string {
 	p.Key = v.variant(p.Key)
-	text := p.in(v.Language)
+	text := v.withHostNames(p.in(v.Language))
 	if strings.HasPrefix(translate(v.Language, p.Key), "%") || p.Key == "" {
 		return text
 	}

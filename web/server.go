@@ -51,6 +51,8 @@ type Config struct {
 	Applied func() uint64
 	// Single, if set, reports whether this is the only node. It must not block.
 	Single func() bool
+	// HostNames, if set, replaces the IDs of nodes in a text by their host names.
+	HostNames func(text string) string
 	// Leads, if set, reports whether this node is the leader. It must not block.
 	Leads func() bool
 	// Room returns the reason why a ready node accepts no mail, or nil. It must not block. If Room

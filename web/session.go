@@ -57,7 +57,7 @@ func sessionCookieOf(r *http.Request) (*http.Cookie, error) {
 // sessionTouch.
 func (s *Shell) visit(r *http.Request) (*Visit, error) {
 	v := &Visit{Language: languageOfRequest(r), Zone: zoneOf(r), single: s.single != nil && s.single(),
-		host: s.publicHost(r)}
+		host: s.publicHost(r), shell: s}
 	v.banners = s.banners.Load()
 
 	if c, err := r.Cookie(themeCookie); err == nil && (c.Value == "light" || c.Value == "dark") {

@@ -88,6 +88,7 @@ type Visit struct {
 
 	host   string            // see PublicHost
 	single bool              // the installation has one node
+	shell  *Shell            // nil in a visit that only translates
 	secret [sha256.Size]byte // hash of the session's secret
 	who    auth.Identity
 	// untrusted is the reason why this node cannot currently accept the browser's session, or nil.
@@ -128,24 +129,25 @@ type Handler func(w http.ResponseWriter, r *http.Request, v *Visit) error
 // One goroutine mounts the pages before they are served; requests then use the shell concurrently.
 // SetAuth, SetBanners and AddNav may be called later too, AddNav by one goroutine at a time.
 type Shell struct {
-	log      *slog.Logger
-	store    Store
-	ready    func() error
-	single   func() bool
-	names    Names         // may be nil
-	host     func() string // see Config.Host
-	mux      *http.ServeMux
-	assets   *assets
-	layout   *template.Template
-	nav      atomic.Pointer[[]NavItem]
-	auth     atomic.Pointer[Authenticator]
-	banners  atomic.Pointer[func(*Visit) []Banner]
-	pages    pages
-	now      func() time.Time
-	sources  []SearchSource
-	settings [len(settingsLabels)][]sidebar.Link
-	sides    []sideBar
-	patterns []string // patterns that a browser can navigate to
+	log       *slog.Logger
+	store     Store
+	ready     func() error
+	single    func() bool
+	hostNames func(string) string
+	names     Names         // may be nil
+	host      func() string // see Config.Host
+	mux       *http.ServeMux
+	assets    *assets
+	layout    *template.Template
+	nav       atomic.Pointer[[]NavItem]
+	auth      atomic.Pointer[Authenticator]
+	banners   atomic.Pointer[func(*Visit) []Banner]
+	pages     pages
+	now       func() time.Time
+	sources   []SearchSource
+	settings  [len(settingsLabels)][]sidebar.Link
+	sides     []sideBar
+	patterns  []string // patterns that a browser can navigate to
 
 	closing chan struct{} // closed when the server stops: streams end
 	streams atomic.Int64
@@ -183,6 +185,7 @@ func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
 		store:       cfg.Store,
 		ready:       cfg.Ready,
 		single:      cfg.Single,
+		hostNames:   cfg.HostNames,
 		names:       cfg.Names,
 		host:        cfg.Host,
 		mux:         mux,

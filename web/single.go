@@ -14,3 +14,13 @@ func (v *Visit) variant(key string) string {
 
 // Clustered reports whether there are several nodes, so that their names and roles mean something.
 func (p pageContext) Clustered() bool { return !p.single }
+
+// HostNames replaces the IDs of nodes in a text by their host names.
+func (p pageContext) HostNames(text string) string { return p.withHostNames(text) }
+
+func (v *Visit) withHostNames(text string) string {
+	if v.shell == nil || v.shell.hostNames == nil {
+		return text
+	}
+	return v.shell.hostNames(text)
+}

@@ -94,6 +94,9 @@ func (o *overview) nodeLines() (lines []string) {
 		if n.Ready {
 			line += fmt.Sprintf(", %s, %s free", roleText(n), config.Size(n.FreeBytes).Rounded())
 		}
+		if n.Host != "" {
+			line += " (" + n.Host + ")"
+		}
 		lines = append(lines, line)
 	}
 

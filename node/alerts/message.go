@@ -39,6 +39,9 @@ func (m *Monitor) message(key health.Topic, a alert) Message {
 		out.title = fmt.Sprintf("Resolved: %s (%s)", subject, out.Host)
 		out.body = fmt.Sprintf("This problem is resolved. Found on %s: %s", a.Since.Format(time.RFC822), f.Found)
 	}
+	if m.HostNames != nil {
+		out.title, out.body = m.HostNames(out.title), m.HostNames(out.body)
+	}
 	out.Text = strings.TrimSpace(
 		fmt.Sprintf("%s\n\n%s\n\n%s", out.title, out.body, strings.Join(out.Paste, "\n")))
 	return out

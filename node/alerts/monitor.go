@@ -25,6 +25,9 @@ const (
 // Monitor raises and resolves alerts.
 type Monitor struct {
 	*replica.Replica
+	// HostNames, if set, replaces the IDs of nodes in the text of an alert.
+	HostNames func(text string) string
+
 	doctor  *doctor.Node
 	mail    *outbound.Sender
 	push    *notify.Notifier

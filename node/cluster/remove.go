@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,20 +13,19 @@ import (
 )
 
 // removeNode removes a node from the cluster and bars it from returning with its certificate.
-func (m *Membership) removeNode(ctx context.Context, in control.Named) (control.Removed, error) {
+func (m *Membership) removeNode(ctx context.Context, in control.Named) (_ control.Removed, err error) {
 	const op = "remove a node"
+	if in.Name, err = m.Find(ctx, in.Name); err != nil {
+		return control.Removed{}, err
+	}
+
 	members, err := m.Raft.Members(ctx)
 	if err != nil {
 		return control.Removed{}, replica.StorageError(err)
 	}
 	index := slices.IndexFunc(members, func(member raft.Member) bool { return member.ID == in.Name })
 	if index < 0 {
-		return control.Removed{}, &storage.Error{
-			Op:   op,
-			Kind: storage.KindNotFound,
-			Err:  errors.New("there is no node " + in.Name),
-			Hint: "see 'trivet cluster status'",
-		}
+		return control.Removed{}, control.Invalid(op, "%s was removed just now", in.Name)
 	}
 	if len(members) == 1 {
 		return control.Removed{}, control.Invalid(op, "the only node of a cluster cannot be removed")

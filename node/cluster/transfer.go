@@ -13,7 +13,13 @@ type Transferred struct {
 	Leader string `json:"leader"`
 }
 
-func (m *Membership) transfer(ctx context.Context, in control.Named) (Transferred, error) {
+func (m *Membership) transfer(ctx context.Context, in control.Named) (_ Transferred, err error) {
+	if in.Name != "" {
+		if in.Name, err = m.Find(ctx, in.Name); err != nil {
+			return Transferred{}, err
+		}
+	}
+
 	waiting, cancel := context.WithTimeout(ctx, control.Timeout*3/4)
 	defer cancel()
 	m.FinishCommits(waiting)

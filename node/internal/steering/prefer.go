@@ -46,16 +46,18 @@ func (p part) showPreference(ctx context.Context, _ control.Nothing) (failover.P
 	return p.preference(ctx)
 }
 
-func (p part) setPreferred(ctx context.Context, id string) error {
+func (p part) setPreferred(ctx context.Context, name string) error {
+	id, err := p.Find(ctx, name)
+	if err != nil {
+		return err
+	}
 	members, err := p.Raft.Members(ctx)
 	if err != nil {
 		return replica.StorageError(err)
 	}
 
-	switch m := find(members, id); {
-	case m.ID == "":
-		return &storage.Error{Op: "find node " + id, Kind: storage.KindNotFound, Hint: "see 'trivet cluster status'"}
-	case m.Replica:
+	switch {
+	case find(members, id).Replica:
 		return control.Invalid(opPrefer, "%s is a replica, which never leads; choose a voter", id)
 	case p.Store.Level() < preferLevel:
 		return &storage.Error{Op: opPrefer, Kind: storage.KindUnavailable, Hint: "finish the upgrade of all nodes"}
