@@ -215,11 +215,19 @@ type generatedKey struct {
 }
 
 func (c backupCommands) backupKeyCommand() *cobra.Command {
-	return cli.Command("key FILE", "Generate a key for encrypted backups, and print its public key",
+	return cli.Command("key FILE", "Generate a key for encrypted backups, and print its public key; - prints the secret key too",
 		1, 1, func(_ *cobra.Command, args []string) error {
 			text, recipient, err := backup.NewIdentity()
 			if err != nil {
 				return err
+			}
+			if args[0] == "-" {
+				fmt.Fprintln(c.Err, "Keep this key away from this machine. Back up with: trivet backup DEST --recipient", recipient)
+				key := struct {
+					generatedKey
+					Identity string `json:"identity"`
+				}{generatedKey{args[0], recipient}, string(text)}
+				return c.Print(key, func(w io.Writer) { fmt.Fprint(w, key.Identity) })
 			}
 			if err := cli.WriteSecret(args[0], text); err != nil {
 				return err

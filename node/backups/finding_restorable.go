@@ -7,10 +7,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"trivet/backup"
+	"trivet/internal/base/container"
 	"trivet/internal/base/work"
+	"trivet/node/datadir"
 	"trivet/node/health"
 )
 
@@ -121,5 +124,32 @@ func (s *Scheduler) judgeEarlier(ctx context.Context) []health.Finding {
 
 // findings returns what doctor shows besides the result of [Scheduler.Findings].
 func (s *Scheduler) findings(ctx context.Context) []health.Finding {
-	return append(s.judgeEarlier(ctx), s.judgeVersioning(ctx)...)
+	return slices.Concat(s.judgeEarlier(ctx), s.judgeVersioning(ctx), s.judgePlace(ctx))
+}
+
+// judgePlace warns of a scheduled directory, or else that of the last backup, that will not outlast the data.
+func (s *Scheduler) judgePlace(ctx context.Context) []health.Finding {
+	status, err := s.Status(ctx)
+	where := cmp.Or(status.Schedule.Where, status.Last.Where)
+	if err != nil || !filepath.IsAbs(where) {
+		return nil // other checks report an unreadable state
+	}
+
+	var found health.Phrase
+	switch data := realPath(string(s.Dir)); {
+	case datadir.Within(realPath(where), data):
+		found = health.Say("backup-place-data", where)
+	case container.InMemory(where) && !container.InMemory(data): // a node in memory is only a trial
+		found = health.Say("backup-place-memory", where)
+	default:
+		return nil
+	}
+	return identified(finding(health.Warn, found, health.Say("backup-place-advice")), health.Say("backup-place"))
+}
+
+// realPath returns the absolute path without symbolic links, as far as it can be determined.
+func realPath(path string) string {
+	absolute, _ := filepath.Abs(path)
+	resolved, _ := filepath.EvalSymlinks(absolute)
+	return cmp.Or(resolved, absolute, path)
 }

@@ -119,6 +119,7 @@ that may be deleted after a day; later, restore a backup instead.
   2. Here (with --identity FILE if the backup is encrypted):
        trivet restore '%[3]s' --at %[4]s --data '%[2]s.back'
   3. Put that directory in the place of %[2]s, with the same owner, and start Trivet.
+     In a container, mount a new volume at %[2]s.back for step 2, and then run Trivet on that volume.
   4. Join the other nodes with empty data directories: 'trivet cluster invite'.
 `
 

@@ -13,6 +13,7 @@ services:
       - admin-password
     volumes:
       - data:/var/lib/trivet
+      - ${TRIVET_BACKUPS:-/var/backups/trivet}:/mnt/backup
       - ./settings.toml:/etc/trivet/settings.toml:ro
     # IPv4 only: on a network without IPv6, Docker hides the addresses of IPv6 clients.
     ports:
@@ -24,6 +25,11 @@ services:
       - 0.0.0.0:587:587
       - 0.0.0.0:993:993
       - 0.0.0.0:4190:4190
+    logging:
+      driver: json-file
+      options:
+        max-size: 20m
+        max-file: "5"
     read_only: true
     tmpfs:
       - /tmp
@@ -40,3 +46,6 @@ secrets:
 
 volumes:
   data:
+    # Compose never creates or deletes an external volume, so a wrong name cannot give an empty server.
+    external: true
+    name: ${TRIVET_VOLUME:?set it in .env. An existing server has its mail in FOLDER_data, see 'docker volume ls'}

@@ -22,3 +22,6 @@ secrets:
 
 volumes:
   data:
+    # Compose never creates or deletes an external volume, so a wrong name cannot give an empty server.
+    external: true
+    name: ${TRIVET_VOLUME:?set it in .env. An existing server has its mail in FOLDER_data, see 'docker volume ls'}

@@ -41,6 +41,10 @@ type composeService struct {
 	CapDrop         []string `yaml:"cap_drop"`
 	SecurityOpt     []string `yaml:"security_opt"`
 	Sysctls         map[string]string
+	Logging         struct {
+		Driver  string
+		Options map[string]string
+	}
 }
 
 // withEngine builds the image around the binary under test, and calls body in an enclave.
@@ -118,18 +122,26 @@ type container struct {
 
 // create reads a compose file with the manual's .env for a machine, and makes an empty volume.
 func (e *engine) create(machine int, file string) *container {
-	e.Write(".env", fmt.Sprintf("COMPOSE_FILE=%s\nTRIVET_HOSTNAME=%s\nTRIVET_ADMIN=admin@%s\nTRIVET_MEMBERS=%s,%s,%s\n",
+	backups := e.T.TempDir()
+	e.must(os.Chmod(backups, 0o777))
+	e.Write(".env", "TRIVET_VOLUME=trivet\nTRIVET_BACKUPS="+backups+"\n"+fmt.Sprintf("COMPOSE_FILE=%s\nTRIVET_HOSTNAME=%s\nTRIVET_ADMIN=admin@%s\nTRIVET_MEMBERS=%s,%s,%s\n",
 		file, machineName(machine), harness.Domain, machineName(0), machineName(1), machineName(2)))
 
 	var project struct {
 		Services map[string]composeService
 		Secrets  map[string]struct{ File string }
 		Version  string
-		Volumes  map[string]struct{}
+		Volumes  map[string]struct {
+			Name     string
+			External bool
+		}
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(e.Run("docker-compose", "config")))
 	decoder.KnownFields(true)
 	e.must(decoder.Decode(&project))
+	if data := project.Volumes["data"]; data.Name != "trivet" || !data.External || project.Services["trivet"].Logging.Options["max-size"] == "" {
+		e.T.Errorf("%s is %+v, want the external volume trivet and a limit on the log", file, project)
+	}
 
 	c := &container{engine: e, machine: machine, service: project.Services["trivet"], secrets: project.Secrets, bundle: e.T.TempDir()}
 	c.id = "trivet-test" + strings.ReplaceAll(c.bundle, "/", "-") // names its control groups

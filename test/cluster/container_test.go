@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	mounts "trivet/internal/base/container"
 	"trivet/internal/testkit/await"
 	"trivet/internal/testkit/need"
 	"trivet/internal/testkit/seeds"
@@ -89,11 +90,44 @@ func TestContainerOfOneNode(t *testing.T) {
 		e.Write("settings.toml", "not read again")
 		c.start()
 		c.awaitHealth()
-		c.wantMail(c.deliver("info", sent))
+		sent = c.deliver("info", sent)
+		c.wantMail(sent)
 
 		c.checkHiddenSenders()
+		c.restoreFromBackup()
+		c.wantMail(sent)
 		c.stop()
 	})
+}
+
+// restoreFromBackup tries the places for backups, and then restores into an empty volume as the manual does.
+func (c *container) restoreFromBackup() {
+	trivet := func(args ...string) string {
+		out, err := c.runc(append([]string{"exec", c.id, "trivet"}, args...)...)
+		if err != nil && args[0] != "doctor" { // it fails for other findings
+			c.T.Fatalf("trivet %v: %v\n%s", args, err, out)
+		}
+		return out
+	}
+	harness.WantAll(c.T, trivet("backup", "key", "-"), "AGE-SECRET-KEY-")
+
+	trivet("backup", "/var/lib/trivet/backups")
+	harness.WantAll(c.T, trivet("doctor", "--offline"), "/var/lib/trivet/backups is inside the data directory")
+	if !mounts.InMemory(c.volume()) {
+		trivet("backup", "/tmp/backups")
+		harness.WantAll(c.T, trivet("doctor", "--offline"), "/tmp/backups is in memory")
+	}
+
+	trivet("backup", "/mnt/backup")
+	if out := trivet("doctor", "--offline"); strings.Contains(out, "place of the backups") {
+		c.T.Errorf("doctor objects to the mount for backups:\n%s", out)
+	}
+
+	c.stop()
+	c.wipe()
+	c.runOnce("restore", "/mnt/backup")
+	c.start()
+	c.awaitHealth()
 }
 
 // checkVolumes checks that start sets up only on a named volume, but serves from an anonymous one too.

@@ -54,9 +54,21 @@ var anonymousVolume = lazyregexp.New(`/[0-9a-f]{64}/_data$`)
 
 // OnVolume reports whether a path lies on a mount other than the root or an anonymous volume.
 func OnVolume(path string) (bool, error) {
+	m, err := mountOf(path)
+	return m != nil && !anonymousVolume.MatchString(m.Root), err
+}
+
+// InMemory reports whether a path is known to lie on a file system that a restart erases.
+func InMemory(path string) bool {
+	m, _ := mountOf(path)
+	return m != nil && (m.FSType == "tmpfs" || m.FSType == "ramfs")
+}
+
+// mountOf returns the mount on which a path lies, or nil for the root.
+func mountOf(path string) (mount *procfs.MountInfo, _ error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	if real, err := filepath.EvalSymlinks(path); err == nil {
 		path = real
@@ -64,16 +76,16 @@ func OnVolume(path string) (bool, error) {
 
 	mounts, err := procfs.GetMounts()
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 
-	var nearest, source string
+	var nearest string
 	for _, m := range mounts {
 		point, err := strconv.Unquote(`"` + m.MountPoint + `"`) // a space is \040
 		if err == nil && point != "/" && len(point) >= len(nearest) && strings.HasPrefix(path+"/", point+"/") {
 			nearest = point
-			source = m.Root
+			mount = m
 		}
 	}
-	return nearest != "" && !anonymousVolume.MatchString(source), nil
+	return mount, nil
 }
