@@ -2,6 +2,7 @@ package hosting
 
 import (
 	"crypto/sha256"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -78,4 +79,18 @@ func TestStagingNeedsARoleAndItsOwnLogin(t *testing.T) {
 
 	back, nonce, _ := f.consent(f.ann, www+"/")
 	f.get(401, staging, f.get(303, back, nonce).cookie())
+}
+
+func TestBannedClientGetsOnlyPublicPages(t *testing.T) {
+	f := newFixture(t, annOnly)
+	back, nonce, _ := f.consent(f.ann, www+"/")
+	cookie := f.get(303, back, nonce).cookie()
+	f.get(200, www+"/", cookie)
+
+	f.Must(f.AddBan(t.Context(), storage.Ban{Network: netip.MustParsePrefix("192.0.2.0/24")}, true))
+	f.get(403, www+"/", cookie)
+	f.get(403, www+"/", basic(f.ann.Address, "any"))
+
+	f.deploy(files{"index.html": "open"})
+	f.get(200, www+"/", cookie).hasBody("open")
 }
