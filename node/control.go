@@ -45,7 +45,7 @@ func (n *Node) upgradeToSQL(w http.ResponseWriter, _ *http.Request) {
 // controlRoutes returns the HTTP handler of the control socket.
 func (n *Node) controlRoutes() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/", control.Handler(n.operations(), func(operation, subject string, err error) {
+	mux.Handle("/", control.Handler(n.explained(n.operations()), func(operation, subject string, err error) {
 		n.journal.NoteChange(journal.OperatorName, operation, subject, err)
 	}))
 

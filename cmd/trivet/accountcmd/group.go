@@ -131,8 +131,12 @@ func (c addressCommands) changeGroup(ctx context.Context, operation string, in m
 	for _, warning := range out.Warnings {
 		fmt.Fprintln(c.Err, "trivet: warning:", warning)
 	}
-	return c.Print(out, cli.Line("mail for %s goes to %d members; %s may send to it", out.Address,
-		len(out.Members), out.Senders))
+
+	members := fmt.Sprint(len(out.Members), " members")
+	if len(out.Members) == 1 {
+		members = "1 member"
+	}
+	return c.Print(out, cli.Line("mail for %s goes to %s; %s may send to it", out.Address, members, out.Senders))
 }
 
 func (c addressCommands) groupSetCommand() *cobra.Command {

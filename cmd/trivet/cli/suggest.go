@@ -23,12 +23,17 @@ var synonyms = map[string]string{
 	"enable":      "unlock unblock",
 	"factor":      "2fa mfa totp",
 	"password":    "passwd reset-password",
+	"retry":       "flush",
 	"serve":       "start run",
 	"settings":    "config",
 	"setup":       "init install",
 	"status":      "info overview",
 	"vacation":    "autoreply ooo",
 }
+
+// logAdvice answers 'trivet log' and 'trivet logs'.
+const logAdvice = "a node logs to standard error: read that with 'journalctl -u trivet' or 'docker compose logs', " +
+	"or follow a message with 'trivet trace'"
 
 const maxSuggestions = 3
 
