@@ -80,6 +80,8 @@ var onlyCommands = map[string]string{
 	"suppression.add":    "the same",
 	"suppression.remove": "the same",
 
+	"policy.remove": "an empty value in the text of the settings",
+
 	"assistant.add":    "the page of assistants, in each user's settings",
 	"assistant.list":   "the same",
 	"assistant.show":   "the same",
