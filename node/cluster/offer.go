@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -33,7 +32,8 @@ type offer struct {
 	From     string            `json:"from"`     // IP address from which the request came
 	Named    bool              `json:"named"`    // the service has a name
 
-	Encrypted bool `json:"encrypted,omitempty"` // see [Membership.encrypted]
+	Encrypted bool          `json:"encrypted,omitempty"` // see [Membership.encrypted]
+	Policies  policy.Values `json:"policies,omitempty"`  // the cluster's
 	// Former has the listeners that the machine had before it lost its data.
 	Former map[string]string `json:"former,omitempty"`
 }
@@ -63,9 +63,11 @@ func (m *Membership) offerFor(r *http.Request, address string) (o offer, err err
 	o = offer{Listen: m.clientListeners(), Named: m.ServiceName() != ""}
 	o.From, _, _ = net.SplitHostPort(r.RemoteAddr) // if empty, the new node determines its own address
 
-	if o.Settings, err = m.inheritedSettings(r.Context()); err != nil {
+	if o.Policies, err = policy.Load(r.Context(), m.Store, policy.Setting); err != nil {
 		return o, err
 	}
+	o.Settings = m.inheritedSettings(o.Policies)
+
 	if o.Former, err = m.formerListeners(r.Context(), address); err != nil {
 		return o, err
 	}
@@ -86,9 +88,8 @@ func (m *Membership) clientListeners() map[string]string {
 }
 
 // inheritedSettings returns this node's values of inheritedKeys, and of the policies that the cluster does not set.
-func (m *Membership) inheritedSettings(ctx context.Context) (map[string]string, error) {
+func (m *Membership) inheritedSettings(shared policy.Values) map[string]string {
 	values, _ := m.Settings.CutPolicies()
-	shared, err := policy.Load(ctx, m.Store, policy.Setting)
 	for name := range shared {
 		delete(values, name)
 	}
@@ -98,7 +99,7 @@ func (m *Membership) inheritedSettings(ctx context.Context) (map[string]string, 
 			values[k.Name] = k.Value.String()
 		}
 	}
-	return values, err
+	return values
 }
 
 // inherit copies the cluster's values to s, except those that the operator has given.
@@ -118,10 +119,23 @@ func (o offer) apply(s *config.Settings, given func(key string) bool) error {
 	if err := inherit(s, o.Settings, given); err != nil {
 		return err
 	}
+	o.dropSharedPolicies(s)
+
 	if given(config.KeyListen) {
 		return nil
 	}
 	return s.Listen.Set(o.listeners(s.Listen).String())
+}
+
+// dropSharedPolicies keeps the cluster's own values out of the node's file, where they would outlast a change.
+func (o offer) dropSharedPolicies(s *config.Settings) {
+	var own policy.Values
+	own, *s = s.CutPolicies()
+	for _, k := range s.Policies() {
+		if value := own[k.Name]; value != "" && value != o.Policies[k.Name] {
+			_ = k.Value.Set(value) // it was valid before
+		}
+	}
 }
 
 // listeners returns those of the joining node. Nodes that share a service name need equal ports.
