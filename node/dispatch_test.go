@@ -1,6 +1,8 @@
 package node
 
 import (
+	"archive/zip"
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -16,6 +18,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"gopkg.in/yaml.v3"
@@ -300,4 +303,41 @@ func TestParallelChangesAllSucceed(t *testing.T) {
 	flood.Wait()
 
 	do(p.leader, "group.show", "name: board@", strings.Join(members, " "))
+}
+
+// A site's rules and its deployment each ask for a login. Two requests drop one each, and the later must warn.
+func TestDeploymentBesideAChangeOfRulesWarns(t *testing.T) {
+	const login = "[[rule]]\nallow = ['accounts']"
+	p := startChangePair(t)
+	deploy := func(ctx context.Context, n *Node, rules string) []string {
+		var files bytes.Buffer
+		archive := zip.NewWriter(&files)
+		_ = archive.AddFS(fstest.MapFS{"index.html": {Data: []byte("secret")}, "site.toml": {Data: []byte(rules)}})
+		archive.Close()
+
+		result, err := n.sites.Deploy(ctx, fmt.Sprint("s", p.number), storage.Production, &files)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return result.Notes
+	}
+
+	for ahead := int64(1); ; ahead++ {
+		p.number++
+		p.doAll(t, changeCase{{".", "site.add", fmt.Sprintf("name: s$, hosts: [s$.example.org], rules: %q", login), ""}}, ".")
+		deploy(t.Context(), p.leader, login)
+
+		var writes atomic.Int64
+		notes := deploy(interrupted{t.Context(), func() {
+			if writes.Add(1) == ahead {
+				p.doAll(t, changeCase{{".", "site.configure", `name: s$, rules: ""`, "!production:"}}, ".")
+			}
+		}}, p.follower, "")
+
+		if opened := writes.Load() >= ahead; opened != (len(notes) > 0) || !opened && ahead == 1 {
+			t.Fatalf("with the change ahead of write %d of %d, the deployment notes %q", ahead, writes.Load(), notes)
+		} else if !opened {
+			return
+		}
+	}
 }

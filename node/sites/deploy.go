@@ -35,6 +35,7 @@ func (s *Service) Deploy(
 	ctx context.Context, name, environment string, zip io.Reader,
 ) (_ *Result, err error) {
 	defer func() { s.parts.Journal.NoteChange(journal.Actor(ctx), "site.deploy", name, err) }()
+	ctx = s.Dispatcher.Begin(ctx)
 	site, err := s.Authorize(ctx, name, storage.SiteDeployer)
 	if err := cmp.Or(err, CheckEnvironment(&environment)); err != nil {
 		return nil, err
@@ -66,7 +67,7 @@ func (s *Service) Deploy(
 	if err != nil {
 		return nil, err
 	}
-	return s.switchTo(s.Dispatcher.Begin(ctx), site, environment, number, false)
+	return s.switchTo(ctx, site, environment, number, false)
 }
 
 // uploader identifies who is limited to one upload at a time, so that nobody holds all slots: an
