@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"trivet/internal/feature/gate"
-	"trivet/internal/feature/startup"
+	"trivet/internal/node/startup"
 	"trivet/node/config"
 	"trivet/node/datadir"
 	"trivet/node/replica"

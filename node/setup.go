@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"trivet/internal/feature/policy"
+	"trivet/internal/node/policy"
 	"trivet/node/antispam"
 	"trivet/node/certs"
 	"trivet/node/cluster"

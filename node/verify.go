@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"trivet/internal/feature/startup"
+	"trivet/internal/node/startup"
 	"trivet/internal/storage/tier/bucket"
 	"trivet/node/datadir"
 	"trivet/storage"

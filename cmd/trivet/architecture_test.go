@@ -12,7 +12,7 @@ import (
 // Sets of packages, as regular expressions for whole paths.
 const (
 	servers = `smtp|smtp/queue|imap|dav|pgwire|web|hosting|internal/protocol/[^/]+`
-	wiring  = `(node|cmd)(/.*)?|internal/feature|internal/.*/(part|cmd)`
+	wiring  = `(node|internal/node|cmd)(/.*)?|internal/feature|internal/.*/(part|cmd)`
 	helpers = `internal/base/.*`
 	testkit = `internal/testkit/.*|test(/.*)?|.*/[a-z]+test`
 )

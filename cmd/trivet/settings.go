@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/feature/policy"
+	"trivet/internal/node/policy"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/manifest"

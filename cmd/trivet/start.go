@@ -17,7 +17,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/internal/feature/founding"
-	"trivet/internal/feature/startup"
+	"trivet/internal/node/startup"
 	"trivet/node"
 	"trivet/node/cluster"
 	"trivet/node/config"

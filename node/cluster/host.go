@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"trivet/internal/base/crypt"
-	"trivet/internal/feature/policy"
+	"trivet/internal/node/policy"
 	"trivet/node/config"
 	"trivet/node/replica"
 	"trivet/storage"

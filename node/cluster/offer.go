@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"trivet/egress"
-	"trivet/internal/feature/policy"
+	"trivet/internal/node/policy"
 	"trivet/node/config"
 	"trivet/node/replica"
 )

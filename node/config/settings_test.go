@@ -14,8 +14,8 @@ import (
 
 func TestEverySettingIsAKey(t *testing.T) {
 	var s Settings
-	// Queue and sqlGiven are not settings themselves.
-	fields := reflect.TypeFor[Settings]().NumField() - 2 +
+	// Queue, sqlGiven and policyGiven are not settings themselves.
+	fields := reflect.TypeFor[Settings]().NumField() - 3 +
 		reflect.TypeFor[QueueSettings]().NumField()
 	if keys := len(s.Keys()); keys != fields {
 		t.Errorf("%d keys for %d settings", keys, fields)

@@ -17,7 +17,7 @@ import (
 	"trivet/internal/base/work"
 	"trivet/internal/feature/encryption"
 	"trivet/internal/feature/gate"
-	"trivet/internal/feature/policy"
+	"trivet/internal/node/policy"
 	"trivet/internal/storage/dispatch"
 	"trivet/node/clock"
 	"trivet/node/config"

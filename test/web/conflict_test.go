@@ -101,3 +101,19 @@ func TestRefusalsAreTranslatedBesideTheirField(t *testing.T) {
 		n.Has(v.Post(c.page, c.form), `data-field="`+c.field+`">`+c.text)
 	}
 }
+
+func TestPolicyFormNoticesACommand(t *testing.T) {
+	t.Parallel()
+	n := harness.NewOffice(t)
+	v := n.Visitor("admin@" + domain)
+	form := func() string {
+		return stampedForm(t, v.Get("/admin/settings"), "user-policy") + "&name=empty-trash-after&value="
+	}
+
+	n.Has(v.Post("/admin/settings", form()+"720h"), "200 OK")
+	n.Run("policy list", `"720h`)
+
+	outdated := form()
+	n.Run("policy set empty-trash-after 48h")
+	n.Has(v.Post("/admin/settings", outdated+"24h"), "Changed elsewhere to: 48h")
+}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/node/policy"
 	"trivet/node/config"
 	"trivet/node/replica"
 	"trivet/storage"
@@ -39,10 +40,6 @@ func TestQuotaNoticeComesOncePerFilling(t *testing.T) {
 func TestTrashIsEmptiedByTheTimeOfTheMove(t *testing.T) {
 	const month = 30 * 24 * time.Hour
 	p, f, ann := newAccounts(t)
-	if jobs := p.jobs(); jobs != nil {
-		t.Errorf("without settings there are the jobs %v, want none", jobs)
-	}
-	p.Settings.EmptyTrashAfter = config.Duration(month)
 
 	held := f.AddAccount("held@example.org")
 	f.Must(f.Archive.SetHold(t.Context(), held.Address, "a lawsuit"))
@@ -60,6 +57,12 @@ func TestTrashIsEmptiedByTheTimeOfTheMove(t *testing.T) {
 	move(held, 1, "Trash")
 	f.Clock.Advance(month + time.Hour)
 	move(ann, 3, "Trash")
+	f.Must(p.emptyTrash(t.Context()))
+	if got, err := f.Account(t.Context(), ann.ID); got.UsedMessages != 4 {
+		t.Errorf("without a policy, %d messages are left (%v), want 4", got.UsedMessages, err)
+	}
+
+	f.Must(p.SaveSetting(t.Context(), policy.Setting, policy.Values{"empty-trash-after": month.String()}))
 	f.Must(p.emptyTrash(t.Context()))
 
 	for a, want := range map[int64]int64{ann.ID: 2, held.ID: 4} {

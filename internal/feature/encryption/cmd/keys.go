@@ -8,7 +8,7 @@ import (
 	"trivet/cmd/trivet/cli"
 	"trivet/internal/base/crypt"
 	"trivet/internal/feature/encryption"
-	"trivet/internal/feature/startup"
+	"trivet/internal/node/startup"
 	"trivet/node/config"
 	"trivet/node/datadir"
 )

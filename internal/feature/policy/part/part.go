@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"trivet/internal/feature"
-	"trivet/internal/feature/policy"
+	"trivet/internal/node/policy"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/control"
