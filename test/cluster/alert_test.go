@@ -39,7 +39,7 @@ type alertee struct {
 	posts []alertPost
 }
 
-type alertPost struct{ Topic, State, Status, Check, Advice string }
+type alertPost struct{ Topic, State, Status, Check, Advice, Text string }
 
 func newAlertee(t *testing.T) *alertee {
 	a := &alertee{World: harness.NewWorld(t)}
@@ -116,8 +116,10 @@ func (a *alertee) mailed(topic string, resolved bool) bool {
 		word, says = "Resolved", "This problem is resolved."
 	}
 	i := slices.IndexFunc(posts, func(p alertPost) bool { return p.Topic == topic })
+	_, title, _ := strings.Cut(posts[i].Text, ": ") // unlike Check, it has host names
+	subject, _, _ := strings.Cut(title, " (")
 	return slices.ContainsFunc(a.mailbox.Got(), func(m harness.SinkMessage) bool {
-		return strings.Contains(m.Data, "Subject: "+word+": "+posts[i].Check) &&
+		return strings.Contains(m.Data, "Subject: "+word+": "+subject) &&
 			strings.Contains(m.Data, says) && strings.Contains(m.Data, "DKIM-Signature:")
 	})
 }
