@@ -18,10 +18,10 @@ import (
 	gatepart "trivet/internal/feature/gate/part"
 	heldpart "trivet/internal/feature/heldmail/part"
 	levelpart "trivet/internal/feature/level/part"
+	policypart "trivet/internal/feature/policy/part"
 	reachpart "trivet/internal/feature/reach/part"
 	mailpart "trivet/internal/mail/part"
 	sievepart "trivet/internal/mail/sieve/part"
-	"trivet/node/control"
 	"trivet/node/internal/steering"
 )
 
@@ -64,12 +64,14 @@ func (n *Node) declareFeatures() []feature.Part {
 		n.certs.Feature(),
 		n.cluster.Feature(),
 		steering.Feature(n.cluster, n.balancer),
+		n.dispatcherFeature(),
 		n.doctor.Feature(),
 		n.integrity.Feature(),
 		n.jobs.Feature(),
 		n.journal.Feature(),
 		levelpart.Feature(n.Store),
 		n.manifest.Feature(),
+		policypart.Feature(n.cluster),
 		n.reports.Feature(),
 	}
 }
@@ -111,28 +113,6 @@ func (n *Node) heldJobs(context.Context) (all []gate.Waiting, _ error) {
 		}
 	}
 	return all, nil
-}
-
-// operations returns the operations of all features by name.
-func (n *Node) operations() map[string]control.Operation {
-	all := map[string]control.Operation{}
-	for _, f := range n.features {
-		maps.Copy(all, f.Operations)
-		for name, effect := range f.Effects {
-			all[name] = n.gated(name, effect, all[name])
-		}
-	}
-	return all
-}
-
-// gated returns an operation that is refused while the gate holds its effect.
-func (n *Node) gated(name string, effect work.Effect, do control.Operation) control.Operation {
-	return func(ctx context.Context, body []byte) (any, error) {
-		if err := n.Gate.Check(effect); err != nil {
-			return nil, control.Invalid(name, "%w", err)
-		}
-		return do(ctx, body)
-	}
 }
 
 func (n *Node) httpHandlers() map[string]http.Handler {

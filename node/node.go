@@ -142,6 +142,7 @@ type Options struct {
 	Inherited []net.Listener // listeners handed over by the previous process
 
 	Description *founding.Description // if not nil, the node admits the machines that have it too
+	ServiceName string                // if not empty, a cluster that has never had a name takes it
 }
 
 // Open locks a data directory that was set up or joined, and opens its listeners, state and log.
@@ -229,6 +230,7 @@ func assemble(o Options, open config.Listeners) (n *Node, err error) {
 
 	n.makeParts()
 	n.cluster.Description = o.Description
+	n.cluster.WantedName = o.ServiceName
 	n.addFeatures()
 
 	if err := n.OpenLog(n.configureRaft); err != nil {
@@ -273,6 +275,7 @@ func (n *Node) makeParts() {
 
 	n.sites = sites.New(r, sites.Parts{Cluster: n.cluster, Certs: n.certs, Journal: n.journal,
 		Spam: n.spam, Outbound: n.outbound, Auth: n.authenticator.Load, Connections: n.connections})
+	n.Dispatcher.AskToYield = n.askToYield
 	n.fetching = fetching.New(r, n.spam, n.outbound, n.submitter)
 	n.automation = automation.New(r, n.outbound, n.submitter)
 	n.dbmail = dbmail.New(r, n.sites, n.submitter)
@@ -291,6 +294,7 @@ func (n *Node) makeParts() {
 	n.doctor.SignOn = n.sso.Findings
 	n.doctor.CheckRoute = n.outbound.CheckRoute
 	n.alerts = alerts.New(r, n.doctor, n.outbound, n.notifier)
+	n.alerts.HostNames = n.cluster.WithHostNames
 	n.directory.OnRename = n.alerts.FollowRename
 	n.directory.Alerts = n.alerts
 

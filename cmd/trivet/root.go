@@ -28,6 +28,7 @@ import (
 	encryptioncmd "trivet/internal/feature/encryption/cmd"
 	gatecmd "trivet/internal/feature/gate/cmd"
 	levelcmd "trivet/internal/feature/level/cmd"
+	policycmd "trivet/internal/feature/policy/cmd"
 	reachcmd "trivet/internal/feature/reach/cmd"
 	"trivet/node/datadir"
 )
@@ -103,6 +104,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 			clusterCommands{c}.listenCommand(),
 			certificateCommands{c}.certificateCommand(),
 			nodeCommands{c}.settingsCommand(),
+			policycmd.Command(c),
 			backupCommands{c}.backupCommand(),
 			backupCommands{c}.restoreCommand(),
 			gatecmd.Activate(c),
@@ -156,9 +158,10 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 
 	root.AddCommand(settingsTopic())
 
-	// The last wrapper runs first: a command switches user, then loads its key, then checks the disk.
+	// The last wrapper runs first: a command switches user, reads the variables, loads its key, and checks the disk.
 	nodeCommands{c}.guardDiskReserve(root)
 	nodeCommands{c}.withKeys(root)
+	withStartSettings(root)
 	nodeCommands{c}.runAsOwner(root)
 
 	cli.PageLists(root)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/partial"
 	"trivet/internal/mail/route"
 	"trivet/node/datadir"
 	"trivet/paging"
@@ -76,7 +77,7 @@ func Handler(
 	operations map[string]Operation, done func(operation, subject string, err error),
 ) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		name := strings.TrimPrefix(r.URL.Path, "/")
+		ctx, name := partial.Parse(r.Context(), strings.TrimPrefix(r.URL.Path, "/"))
 		do, known := operations[name]
 		if !known || r.Method != http.MethodPost {
 			Respond(w, nil, &storage.Error{
@@ -91,7 +92,7 @@ func Handler(
 		var result any
 		var answer envelope
 		if err == nil {
-			ctx := paging.With(r.Context(), paging.Parse(r.URL.Query(), ""))
+			ctx = paging.With(ctx, paging.Parse(r.URL.Query(), ""))
 			result, err = do(route.Collect(ctx, &answer.Reach), body) // ctx ends when the client disconnects
 			done(name, SubjectOf(body), err)
 		}

@@ -72,6 +72,7 @@ func (s *Sender) Feature(receiving func() smtp.Config) feature.Part {
 			{Topic: health.Setup, Run: s.providerFindings},
 			{Topic: health.Spam, Scope: feature.Machine, Run: s.unknownClientFindings},
 		},
+		Once:  []string{"queue.change", "route.set"},
 		Holds: []gate.Hold{{List: s.waiting, Activate: s.decideInherited}, {List: s.stoppedMessages}},
 		None:  feature.Pages,
 	}

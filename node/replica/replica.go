@@ -17,6 +17,8 @@ import (
 	"trivet/internal/base/work"
 	"trivet/internal/feature/encryption"
 	"trivet/internal/feature/gate"
+	"trivet/internal/node/policy"
+	"trivet/internal/storage/dispatch"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/datadir"
@@ -36,8 +38,11 @@ type Replica struct {
 	Gate     *gate.Gate     // for Trivet's own packages
 	Memory   *memory.Budget // for requests
 
+	Dispatcher *dispatch.Dispatcher // for Trivet's own packages
+
 	pending    map[string]*pendingListener
 	names      nameCache
+	policies   policy.Cache
 	reads      barrier.Group
 	failpoint  func(site string) error
 	servingSQL atomic.Int64 // SQL requests from other nodes in progress
@@ -56,6 +61,8 @@ type Config struct {
 func Open(c Config, observer storage.SQLObserver) (r *Replica, err error) {
 	g := &gate.Gate{Clock: gate.NewClock(clock.New())}
 	r = &Replica{Config: c, Gate: g, Now: g.Clock.Now, Disk: &datadir.DiskSpace{Path: string(c.Dir)}}
+	// The log's index advances after the caches are reset, and the store's before.
+	r.Dispatcher = dispatch.New(r.ReadBarrier, func() uint64 { return r.Raft.Status().Applied })
 	r.pending = pendingListeners(c.Listeners)
 	r.Memory = memory.New(int64(c.Settings.RequestMemory))
 	if r.failpoint, err = parseFailpoints(os.Getenv(FailpointVariable)); err != nil {
@@ -145,6 +152,9 @@ func RaftConfig(
 		LeaseTimeout:     time.Duration(s.Heartbeat) * 4 / 5, // expires before another node can be elected
 	}
 }
+
+// Effective returns the settings with the cluster's current policies. The caller must not change them.
+func (r *Replica) Effective() *config.Settings { return r.policies.Effective(r.Store, &r.Settings) }
 
 // ID returns this node's name in the cluster.
 func (r *Replica) ID() string { return string(r.Settings.Node) }

@@ -91,7 +91,7 @@ func (t *Transaction) prepareCopies(ctx context.Context, m *Message) (all []stor
 	}
 	if t.fromUser() {
 		all[0].Submission = &storage.Submission{Account: t.source.User.ID,
-			Recipients: t.countedRecipients(m), Limit: t.service.cfg.Limits.Hourly}
+			Recipients: t.countedRecipients(m), Limit: t.service.Policy().Hourly}
 	}
 	return all, nil
 }

@@ -56,6 +56,8 @@ type Config struct {
 	Logger   *slog.Logger
 	Clock    func() time.Time
 	Limits   Limits
+	// Policy, if set, replaces RevealClient and two of the Limits. It is called at each use.
+	Policy   func() Policy
 	SpoolDir string // holds large messages temporarily; empty: the system's temporary directory
 
 	// Directory may be nil. One destination's refusal is then that of the whole message.

@@ -46,16 +46,18 @@ func (p part) showPreference(ctx context.Context, _ control.Nothing) (failover.P
 	return p.preference(ctx)
 }
 
-func (p part) setPreferred(ctx context.Context, id string) error {
+func (p part) setPreferred(ctx context.Context, name string) error {
+	id, err := p.Find(ctx, name)
+	if err != nil {
+		return err
+	}
 	members, err := p.Raft.Members(ctx)
 	if err != nil {
 		return replica.StorageError(err)
 	}
 
-	switch m := find(members, id); {
-	case m.ID == "":
-		return &storage.Error{Op: "find node " + id, Kind: storage.KindNotFound, Hint: "see 'trivet cluster status'"}
-	case m.Replica:
+	switch {
+	case find(members, id).Replica:
 		return control.Invalid(opPrefer, "%s is a replica, which never leads; choose a voter", id)
 	case p.Store.Level() < preferLevel:
 		return &storage.Error{Op: opPrefer, Kind: storage.KindUnavailable, Hint: "finish the upgrade of all nodes"}
@@ -72,6 +74,14 @@ func (p part) forgetPreferred(ctx context.Context, removed string, report *contr
 
 	report.Cleared = append(report.Cleared, "the preferred leader")
 	return p.SaveSetting(ctx, settingPreferred, "")
+}
+
+func (p part) inheritPreference(ctx context.Context, old string) error {
+	var preferred string
+	if err := p.LoadSetting(ctx, settingPreferred, &preferred); err != nil || preferred != old {
+		return err
+	}
+	return p.SaveSetting(ctx, settingPreferred, p.ID())
 }
 
 func (p part) preference(ctx context.Context) (out failover.Preference, err error) {

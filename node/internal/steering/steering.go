@@ -41,13 +41,15 @@ func Feature(members *cluster.Membership, f *balancer.Front) feature.Part {
 		},
 		Reads:   []string{failover.OpHAProxy, failover.OpKeepalived, failover.OpPreference},
 		Changes: []string{failover.OpDNS, failover.OpPrefer},
+		Once:    []string{failover.OpDNS},
 		Effects: map[string]work.Effect{failover.OpDNS: work.Requested},
 		Peers:   map[string]http.Handler{pathDescribe: control.PeerHandler(p.answerDescribe)},
 		Findings: []feature.Check{
 			{Topic: health.Failover, Scope: feature.Machine, Run: p.balancerFindings},
 			{Topic: health.Failover, Run: p.dnsFindings},
 		},
-		NodeRemoved: p.nodeRemoved,
+		NodeRemoved:  p.nodeRemoved,
+		NodeReplaced: p.inheritPreference,
 		Jobs: func() []work.Job {
 			return []work.Job{
 				{Name: "keep dead nodes out of the DNS", Effect: work.External, Run: work.Func(p.watch)},
