@@ -154,6 +154,7 @@ func (s *forms) deliveries(ctx context.Context, m *formMail, key string) (_ []st
 	signature := ""
 	if isHeld := m.hold(); len(m.remote) > 0 && (!isHeld || s.Store.Level() >= held.Level) {
 		d.Outbound = &storage.Outbound{Recipients: m.remote}
+		d.Trail.For = m.route[0].Address
 		if isHeld { // it stays out of inbox tables too
 			d.Verdicts = append(d.Verdicts, storage.SpamVerdict{Junk: true})
 		}
@@ -180,8 +181,8 @@ func (m *formMail) hold() bool {
 	return slices.ContainsFunc(m.remote, func(r storage.OutboundRecipient) bool { return r.Hold.For != "" })
 }
 
-// reportedToPostmaster returns outbound recipients whose failures go to the postmaster, since the
-// mail has no sender to notify.
+// reportedToPostmaster returns outbound recipients whose failures go to a keeper or the postmaster,
+// since the mail has no sender to notify.
 func reportedToPostmaster(addresses []string) (all []storage.OutboundRecipient) {
 	for _, address := range addresses {
 		all = append(all, storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever | queue.NotifyPostmaster})

@@ -19,7 +19,7 @@ import (
 
 // inCustody reports whether the queue has the only copy for r of a message that is passed on or returned.
 func inCustody(m storage.QueueMessage, r storage.QueueRecipient) bool {
-	return m.Custody.Trace != "" && !r.Mailbox() && !forPostmaster(r)
+	return m.Custody.Trace != "" && !r.Mailbox() && r.Notify&storedqueue.NotifyMissing == 0
 }
 
 // mayBounce reports whether the sender gets a report if the delivery to r fails.
@@ -47,7 +47,7 @@ func (rp *reporter) keepUnreturned(ctx context.Context, m storage.QueueMessage,
 		return false, nil
 	}
 
-	keepers, err := rp.queue.keepers(ctx, m.Custody, m.Size+noticeSize)
+	keepers, err := rp.queue.keepersWithRoom(ctx, m)
 	if err != nil || len(keepers) == 0 {
 		return false, err
 	}
@@ -100,6 +100,21 @@ func (q *Queue) keepers(ctx context.Context, c storedqueue.Custody, size int64) 
 	return q.keeping.Keepers(ctx, address, size)
 }
 
+// keepersWithRoom passes over keepers who have no room for a message, unless one of them has it already.
+func (q *Queue) keepersWithRoom(ctx context.Context, m storage.QueueMessage) ([]storage.Account, error) {
+	keepers, err := q.keepers(ctx, m.Custody, 0)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, keeper := range keepers {
+		if stored, err := q.keeping.StoredCopy(ctx, m.Custody.Trace, keeper.ID); err != nil || stored != 0 {
+			return keepers, err
+		}
+	}
+	return q.keepers(ctx, m.Custody, m.Size+noticeSize)
+}
+
 // kept returns the message that is in custody, without the bounce that may enclose it.
 func (o *original) kept(c storedqueue.Custody) (*io.SectionReader, error) {
 	text := io.NewSectionReader(o.body, 0, o.body.Size())
@@ -150,7 +165,7 @@ func (rp *reporter) tellKeepers(ctx context.Context, d storage.Delivery, m stora
 	}
 
 	const loop = "5.4.6"
-	follows := !d.Junk && (m.Sender != "" || m.Custody.Enclosed) && !strings.Contains(failed[0].Reply, loop)
+	follows := !d.Junk && (m.Sender != "" || m.Custody.Enclosed || forPostmaster(failed[0])) && !strings.Contains(failed[0].Reply, loop)
 	d.Outbound = &storage.Outbound{EightBit: message.HasEightBit(raw)}
 	for _, keeper := range keepers {
 		d.Recipients = append(d.Recipients, keeper.ID)

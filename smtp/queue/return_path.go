@@ -51,6 +51,12 @@ func isDoubtful(m storage.QueueMessage, r storage.QueueRecipient) bool {
 
 // keeperPath returns the address by which a later bounce reaches the keeper of a message, or else the sender.
 func (q *Queue) keeperPath(ctx context.Context, m storage.QueueMessage) (string, error) {
+	if m.Custody.For == "" { // a backup MX keeps the sender, whom the primary checks
+		if to, err := q.cfg.Store.Resolve(ctx, m.Custody.Target); to.Shared == "" && (err == nil || refusesReport(err)) {
+			return m.Sender, nil
+		}
+	}
+
 	keepers, err := q.keepers(ctx, m.Custody, 0)
 	if err != nil || len(keepers) == 0 || q.cfg.KeeperAddress == nil || q.keeping.Level() < mailroute.KeeperLevel {
 		return m.Sender, err

@@ -127,6 +127,9 @@ func openStored(t *testing.T, level int) {
 		findAssistant(n)
 		findPreferred(n)
 	}
+	if level >= 17 {
+		findKeepers(n)
+	}
 	n.Verify()
 }
 
@@ -247,6 +250,7 @@ func storeState(t *testing.T, file string) {
 	storeStaff(n)
 	storeAssistant(n)
 	storePreferred(n)
+	storeKeepers(n)
 	storeRepeats(n)
 	storeBackups(n)
 	ann := n.RawIMAP("ann")

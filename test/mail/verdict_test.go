@@ -117,7 +117,7 @@ func TestJunkAndUnscannedMailMayLeave(t *testing.T) {
 	}
 
 	advice, _ := o.Try("", "doctor", "--offline")
-	for _, want := range []string{"--hold-junk on", "--require-scan on", "in no mailbox: 1"} {
+	for _, want := range []string{"--hold-junk on", "--require-scan on", "wait to be sent on: 1"} {
 		if !strings.Contains(string(advice), want) {
 			t.Errorf("doctor says %s, want %q in it", advice, want)
 		}

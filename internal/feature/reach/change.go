@@ -68,7 +68,8 @@ func (shares Shares) snapshot(ctx context.Context, s *storage.Store, addresses [
 	return all, nil
 }
 
-// Changes returns the addresses that now reach other people. It leaves out an account that has merely come or gone.
+// Changes returns the addresses that now reach other people. It leaves out new addresses, and an account
+// that has merely gone.
 func (before Snapshot) Changes(ctx context.Context, s *storage.Store) (all []route.Change, _ error) {
 	addresses := slices.Sorted(maps.Keys(before))
 	shares, sharesErr := ReadShares(ctx, s)
@@ -83,7 +84,7 @@ func (before Snapshot) Changes(ctx context.Context, s *storage.Store) (all []rou
 			Removed: without(was.readers, is.readers), Restricted: is.restricted}
 
 		changed := slices.Concat(c.Added, c.Removed)
-		if len(changed) > 0 && (was.known == is.known || !slices.Equal(changed, []string{address})) {
+		if len(changed) > 0 && (was.known || len(was.readers) > 0) && (is.known || !slices.Equal(changed, []string{address})) {
 			all = append(all, c)
 		}
 	}

@@ -122,6 +122,8 @@ func withOriginal(entries []storage.OutboundRecipient, written string) []storage
 // xtextEscapes encodes an address in ASCII (RFC 3461 section 4).
 var xtextEscapes = strings.NewReplacer("+", "+2B", "=", "+3D", " ", "+20")
 
+const primaryKey = "secondary"
+
 // toPrimary returns the unchanged copy for the recipients for which this server is a backup MX.
 func (r *router) toPrimary(recipients []Recipient) messageCopy {
 	var addresses []string
@@ -130,5 +132,5 @@ func (r *router) toPrimary(recipients []Recipient) messageCopy {
 			addresses = append(addresses, to.Path.String())
 		}
 	}
-	return messageCopy{key: "secondary", sender: r.from, external: queueEntries(addresses, 0)}
+	return messageCopy{key: primaryKey, sender: r.from, external: queueEntries(addresses, 0)}
 }

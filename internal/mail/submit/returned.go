@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/inbound"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/storage/message"
 )
@@ -86,6 +87,14 @@ func (r *router) lateFailure(ctx context.Context, to *Recipient) ([]messageCopy,
 		to.Target = storage.Recipient{Local: true}
 	}
 	return []messageCopy{c}, nil
+}
+
+// takeForKeeper returns the copy of other mail for a keeper's return address. No filter runs, because one
+// might send it to the target that has failed.
+func (r *Recipient) takeForKeeper() messageCopy {
+	c := messageCopy{key: "kept " + r.Path.String(), accounts: accountIDs(r.Target.Accounts), decisions: []scripts.Decision{}}
+	r.Target.Accounts = nil
+	return c
 }
 
 // maxReturned limits the bytes that are read of a message in a bounce.

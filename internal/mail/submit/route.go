@@ -165,10 +165,11 @@ func (t *Transaction) copies(ctx context.Context, m *Message) ([]messageCopy, er
 	return withoutEmpty(all), cmp.Or(originalErr, forwardsErr, groupsErr)
 }
 
-// failures returns the copies for a recipient that are only reported, and takes them out of its target.
+// failures returns the copies for a recipient that are only reported or kept, and takes them out of its target.
 func (r *router) failures(ctx context.Context, to *Recipient) ([]messageCopy, error) {
 	if to.isReturnPath {
-		return r.lateFailure(ctx, to)
+		copies, err := r.lateFailure(ctx, to)
+		return append(copies, to.takeForKeeper()), err
 	}
 
 	left, refusals, err := r.admit(ctx, to.Target)

@@ -81,7 +81,9 @@ func (h heldMail) sendOn(ctx context.Context, c held.Copy) error {
 	forwarders := to.Route.Forwarders()
 	c.Recipients = slices.DeleteFunc(c.Recipients, func(address string) bool { return forwarders[address] == nil })
 	if len(c.Recipients) == 0 {
-		c.Recipients = to.Remote
+		c.Recipients = slices.DeleteFunc(slices.Clone(to.Remote), func(address string) bool {
+			return !slices.Contains(forwarders[address], c.For)
+		})
 	}
 
 	if len(c.Recipients) == 0 { // the reader has the message
