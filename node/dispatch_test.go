@@ -274,6 +274,21 @@ func TestConfirmedChangesStay(t *testing.T) {
 	}
 }
 
+// A node that is cut off cannot know that the cluster already has the settings of a file.
+func TestSettingsAreNotConfirmedWithoutALeader(t *testing.T) {
+	p := startChangePair(t)
+	apply := changeStep{operation: "settings.apply", request: `text: "[policy]\nsubmission-messages = 50"`}
+	p.do(t.Context(), t, p.follower, apply, "")
+	if err := p.leader.Raft.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	result, err := p.follower.operations()[apply.operation](t.Context(), []byte(`{"text":"[policy]\nsubmission-messages = 50"}`))
+	if err == nil {
+		t.Errorf("got %+v, want an error", result)
+	}
+}
+
 // Edits of one group on both nodes all succeed, although related changes never pause at the leader.
 func TestParallelChangesAllSucceed(t *testing.T) {
 	p := startChangePair(t)

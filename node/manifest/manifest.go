@@ -242,6 +242,11 @@ func (a *Applier) trySettings(ctx context.Context, in Request) (Applied, error) 
 // applySettings performs the steps in dependency order and journals each one. It stops at the first
 // error; the document can then be applied again.
 func (a *Applier) applySettings(ctx context.Context, in Request) (Applied, error) {
+	// The dispatcher goes on without a leader, and a plan from an outdated state would omit steps.
+	if err := a.ReadBarrier(ctx); err != nil {
+		return Applied{}, err
+	}
+
 	plan, err := a.plan(ctx, in.Text)
 	out := Applied{Changes: []Step{}, Unapplied: plan.Unapplied}
 	if err != nil {
