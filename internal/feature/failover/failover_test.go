@@ -75,7 +75,7 @@ func TestHAProxyForUnequalNodes(t *testing.T) {
 	}
 	text, err := HAProxy(nodes, []string{"smtp", "sql"}, netip.Addr{})
 	for _, want := range []string{"bind [::]:25 v4v6", "a 192.0.2.9:25 track accepts-mail/a",
-		"b_ [2001:db8::2]:2525", "b_ [2001:db8::2]:443 check-ssl"} {
+		"b_ [2001:db8::2]:2525", "b_ [2001:db8::2]:443 check-ssl", "timeout check 1s"} {
 		if err != nil || !strings.Contains(text, want) || strings.Contains(text, "5432") {
 			t.Fatalf("want %q, and no SQL: %v\n%s", want, err, text)
 		}
