@@ -23,7 +23,7 @@ func TestJudgingAGatewaysMail(t *testing.T) {
 	n.Command("", "gateway", "add", own, "--results", "gw.example")
 	n.Command("", "gateway", "add", "_spf.provider.example")
 
-	const local = "Received: by gw.example with SMTP id 2\r\n"
+	const local = "Received: by mail-f1.gw.example with SMTP id 2\r\n"
 	const odd = "Received: from somewhere by gw.example\r\n"
 	const passed = "Authentication-Results: gw.example; dmarc=pass header.from=bank.example\r\n"
 	hop := func(ip string) string { return "Received: from a.example (a.example [" + ip + "]) by gw.example\r\n" }

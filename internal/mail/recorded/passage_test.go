@@ -77,7 +77,7 @@ const (
 	outsider   = "192.0.2.1"
 	postfixIn  = "from a.test (r.test [192.0.2.1]) by gw.test (Postfix) with ESMTPS id 1"
 	filterBack = "from localhost (localhost [127.0.0.1]) by gw.test (Postfix) with ESMTP id 2"
-	googleOut  = "by mail-f1.google.com with SMTP id 2 for <ann@home.test>"
+	googleOut  = "by mail-f1.gw.test with SMTP id 2 for <ann@home.test>"
 	googleIn   = "from a.test (r.test. [192.0.2.1]) by mx.google.com with ESMTPS id 1 (version=TLS1_3)"
 	onlineEdge = "15.20.1.1 via Frontend Transport"
 	passed     = "dkim=pass header.d=bank.test; dmarc=pass (p=REJECT) header.from=bank.test\r\n"
@@ -125,6 +125,7 @@ var shapes = map[string]struct{ header, client string }{
 	"inner relay":     {hops("from in (in [10.0.0.3]) by gw.test with ESMTP id 2", postfixIn), ""},
 	"no address":      {hops("from a.test by gw.test with SMTP id 1"), ""},
 	"hidden client":   {hops("by gw.test with ESMTP id 1"), ""},
+	"hidden, by HELO": {hops("by gw.test with SMTP id 1"), ""},
 }
 
 func judged(p Passage) string {

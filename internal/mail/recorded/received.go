@@ -26,6 +26,10 @@ var (
 	remarks = regexp.MustCompile(`\((?:[^()]|\([^()]*\))*\)`)
 )
 
+// googleHost matches what Google's inner servers call themselves. Under another name, a field of the
+// same form may be that of an inbound hop which hides its client.
+const googleHost = `mail-(\w+-)?[fx][\da-f]+\.\S+|\S+\.google\.com|10\.[\d.]+|2002:[\da-f:]+`
+
 var (
 	// submission matches the by clause, without comments, for a user who has logged in.
 	submission = lazyregexp.New(`(?i)^\)?\s*by\s+\S+\s+with\s+((E|UTF8)SMTPS?A|mapi|HTTP\w*|JMAP|local)[\s;]`)
@@ -33,7 +37,7 @@ var (
 	gmailAPI = lazyregexp.New(`^from \d+ named \S+ by gmailapi\.google\.com with HTTPREST`)
 	// handOver matches the fields that programs write for a step within one system: those of Postfix,
 	// Google, qmail, Sendmail, and of Exim and Dovecot.
-	handOver = lazyregexp.New(`^(by \S+ \(Postfix(, from userid \d+)?\) id |by \S+ with SMTP id |` +
+	handOver = lazyregexp.New(`^(by \S+ \(Postfix(, from userid \d+)?\) id |by (` + googleHost + `) with SMTP id |` +
 		`\(qmail \d+ invoked |by simscan |\(from [^\s()]+@localhost\) by |` +
 		`from [\w.-]+ by \S+ (\(Dovecot\) )?with (local(-\w+)?|\w+-scanned|LMTP) )`)
 	// exchangeHop captures the address of an Exchange server itself, and the rest of its field.
