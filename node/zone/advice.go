@@ -122,10 +122,10 @@ func (p publication) waitOf(r Record) (wait web.Phrase) {
 	name, purpose := hostName(r.Name), purposeOf(r.plain())
 	isSPF := purpose == purposeSPF && name == p.Domain
 	isSTS := purpose == purposeSTS || name == "mta-sts."+p.Domain
-	hasOthers := p.Shared != nil || len(p.Gateways) > 0
+	hasMail := p.Shared != nil || len(p.Gateways) > 0 || len(p.today.mx) > 0
 
 	switch {
-	case p.today.err != nil && hasOthers && (isSPF || purpose == purposeMX || purpose == purposeDMARC):
+	case p.today.err != nil && hasMail && (isSPF || purpose == purposeMX || purpose == purposeDMARC):
 		return reason("unread")
 	case purpose == purposeMX:
 		return p.waitOfMX()

@@ -67,7 +67,7 @@ func (p publication) adviseSPF(ctx context.Context, d Lookups) spfAdvice {
 		return a
 	}
 
-	a.lacking = p.lackingTerms(strings.Fields(strings.ReplaceAll(strings.ToLower(present), " +", " ")))
+	a.lacking = p.lackingTerms(termsOf(present))
 	a.extended = present
 	if len(a.lacking) > 0 {
 		a.extended = purposeSPF + " " + strings.Join(a.lacking, " ") + present[len(purposeSPF):]
@@ -77,6 +77,10 @@ func (p publication) adviseSPF(ctx context.Context, d Lookups) spfAdvice {
 		a.wait = reason("conflict")
 	}
 	return a
+}
+
+func termsOf(record string) []string {
+	return strings.Fields(strings.ReplaceAll(strings.ToLower(record), " +", " "))
 }
 
 func waitOfSPF(ctx context.Context, d Lookups, record string) (wait web.Phrase) {
@@ -118,7 +122,8 @@ func (p publication) oldServerTerms(ctx context.Context, d Lookups, present stri
 	}
 
 	gateways := p.gatewaysAt(ctx, d, p.Shared.Host)
-	if len(gateways) == 0 {
+	byMX := slices.Contains(termsOf(present), "mx") && slices.Contains(p.today.mx, hostName(p.Shared.Host))
+	if len(gateways) == 0 && !byMX { // an unrelated gateway must not stand in for a host that relies on mx
 		gateways = p.Gateways
 	}
 

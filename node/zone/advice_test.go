@@ -72,6 +72,9 @@ func TestAdviceWithOtherServers(t *testing.T) {
 		"the old server is authorised": {zone: []string{ourMX, "@ TXT v=spf1 ip4:192.0.2.4/30 -all", "_dmarc TXT v=DMARC1; p=reject"},
 			shared: shared, gateways: old,
 			want: []string{"now @ TXT v=spf1 a:mail.@ ip4:192.0.2.4/30 -all", "p=reject", "mode: testing"}},
+		"only another gateway is authorised": {zone: []string{oldMX, "@ TXT v=spf1 mx ip4:198.51.100.0/24 -all"}, shared: shared,
+			gateways: []queue.Gateway{{Name: "198.51.100.0/24", Networks: networks}},
+			want:     []string{"now @ TXT v=spf1 a:mail.@ a:mx.old.example mx ip4:198.51.100.0/24 -all"}},
 		"shared with a provider": {zone: []string{oldMX}, shared: shared,
 			gateways: []queue.Gateway{{Name: "_spf.old.example", Networks: networks}},
 			want:     []string{"now @ TXT v=spf1 a:mail.@ include:_spf.old.example ~all"}},
@@ -154,6 +157,14 @@ func TestAdviceWhileTheDNSFails(t *testing.T) {
 
 	p.Shared = &storage.QueueRoute{Host: "mx.old.example"}
 	if got := describeAdvice(t.Context(), p, broken); !strings.Contains(got, "unread @ TXT") {
+		t.Errorf("want SPF to wait, got:\n%s", got)
+	}
+}
+
+func TestUnreadSPFIsNotReplaced(t *testing.T) {
+	p := oneNode()
+	p.adapt(t.Context(), nodetest.FakeDNS{}, survey{mx: p.nodeNames(), err: errors.New("timeout")})
+	if got := describeAdvice(t.Context(), p, nodetest.FakeDNS{}); !strings.Contains(got, "unread @ TXT") {
 		t.Errorf("want SPF to wait, got:\n%s", got)
 	}
 }
