@@ -34,10 +34,10 @@ func (n *Node) dispatched(f feature.Part, name string) control.Operation {
 	switch {
 	case !slices.Contains(f.Changes, name), slices.Contains(f.Repairs, name):
 		return do
-	case slices.Contains(f.Once, name):
-		return n.caughtUp(do)
+	case !slices.Contains(f.Once, name):
+		do = n.repeated(do)
 	}
-	return n.caughtUp(n.repeated(do))
+	return n.caughtUp(n.reach().Reporting(name, do))
 }
 
 func (n *Node) caughtUp(do control.Operation) control.Operation {

@@ -83,7 +83,6 @@ func (n *Node) reach() reachpart.Reach {
 // addFeatures collects the declarations, and passes them to the parts that loop over them.
 func (n *Node) addFeatures() {
 	n.features = n.declareFeatures()
-	n.reach().ReportChanges(n.features)
 	n.journal.Reads = nil
 	n.Gate.Declared = nil
 	n.cluster.Features = n.features

@@ -76,9 +76,9 @@ func (l addressList) direct(ctx context.Context, s *storage.Store, a storage.Acc
 
 // others returns the targets besides that of an item.
 func (l addressList) others(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) (targets []string, _ error) {
-	links, err := reach.Links(ctx, s)
+	links, err := reach.LinksOf(ctx, s, item.Name) // a catch-all has no others
 	for _, link := range links {
-		if link.Kind == l.kind && nameOf(link) == item.Name && link.Target != cmp.Or(item.Detail, a.Address) {
+		if link.Kind == l.kind && link.Target != cmp.Or(item.Detail, a.Address) {
 			targets = append(targets, link.Target)
 		}
 	}

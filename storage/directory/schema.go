@@ -132,6 +132,7 @@ var schema = []engine.Step{
 		`CREATE TABLE former_password (account_id INTEGER NOT NULL, stored_key BLOB NOT NULL, retired INTEGER NOT NULL,
 		PRIMARY KEY (account_id, stored_key)) STRICT, WITHOUT ROWID`,
 	}},
+	{Version: 51, Piece: 2, SQL: []string{`CREATE INDEX mail_group_member_address ON mail_group_member (address)`}},
 }
 
 var tables = []engine.Table{

@@ -3,8 +3,10 @@
 package reach
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"zombiezen.com/go/sqlite"
 
@@ -19,60 +21,78 @@ type Link struct {
 	Kind   route.Kind
 	Name   string // *@DOMAIN for a catch-all
 	Target string
-
-	indirect bool // the target is hosted here, but is no account, alias or group
 }
 
-const selectLinks = `SELECT *, substr(target, instr(target, '@') + 1) IN (SELECT name FROM domain)
-	AND target NOT IN (SELECT address FROM account) AND target NOT IN (SELECT address FROM alias)
-	AND target NOT IN (SELECT address FROM mail_group)
-	FROM (SELECT 'alias', address, target FROM alias JOIN alias_target ON alias_id = id
+// selectLinks reads only the forwards whose targets contain the text ?1.
+const selectLinks = `SELECT * FROM (SELECT 'alias', address AS name, target FROM alias JOIN alias_target ON alias_id = id
 	UNION ALL SELECT 'group', g.address, m.address FROM mail_group g JOIN mail_group_member m ON m.group_id = g.id
 	UNION ALL SELECT 'account', a.address, t.value FROM forward f JOIN account a ON a.id = f.account_id,
-		json_each('[' || replace(json_quote(f.targets), ' ', '","') || ']') t
+		json_each('[' || replace(json_quote(f.targets), ' ', '","') || ']') t WHERE instr(f.targets, ?1)
 	UNION ALL SELECT 'catch-all', '*@' || name, catch_all FROM domain JOIN domain_policy ON domain_id = id WHERE catch_all <> '')
-	ORDER BY 2, 3`
+	WHERE `
 
-// Links returns all links, by name and target.
-func Links(ctx context.Context, s *storage.Store) ([]Link, error) {
-	return feature.Query(ctx, s, selectLinks, func(st *sqlite.Stmt) Link {
-		return Link{route.Kind(st.ColumnText(0)), st.ColumnText(1), st.ColumnText(2), st.ColumnBool(3)}
-	})
+// Conditions for selectLinks. ?2 is a domain, for which any alias domain may stand.
+const (
+	inDomain = `substr(target, instr(target, '@') + 1) IN
+		(SELECT ?2 UNION ALL SELECT d.name FROM domain d JOIN domain_policy ON domain_id = id WHERE alias_of <> '')`
+	// spellsLocalPart finds the local part ?1, also with a subaddress.
+	spellsLocalPart = `target > ?1 AND target < ?1 || char(127) AND instr('@+-=_~', substr(target, length(?1) + 1, 1)) AND ` + inDomain
+	hasNoEntry      = `target NOT IN (SELECT address FROM account) AND target NOT IN (SELECT address FROM alias)
+		AND target NOT IN (SELECT address FROM mail_group) AND ` + inDomain
+)
+
+func findLinks(ctx context.Context, s *storage.Store, condition string, args ...any) ([]Link, error) {
+	return feature.Query(ctx, s, selectLinks+condition, func(st *sqlite.Stmt) Link {
+		return Link{route.Kind(st.ColumnText(0)), st.ColumnText(1), st.ColumnText(2)}
+	}, args...)
 }
 
-// LinksTo returns the links whose targets may lead to some addresses. The resolver decides whether one does.
-func LinksTo(ctx context.Context, s *storage.Store, addresses ...string) ([]Link, error) {
-	links, err := Links(ctx, s)
-	if err != nil {
-		return nil, err
-	}
+// Links returns all links.
+func Links(ctx context.Context, s *storage.Store) ([]Link, error) {
+	return findLinks(ctx, s, "true", "@")
+}
 
-	sources := map[string][]string{}
-	addWildcard := func(account string) { sources[account] = append(sources[account], "*@"+textutil.DomainOf(account)) }
+// LinksOf returns the links that have a name.
+func LinksOf(ctx context.Context, s *storage.Store, name string) ([]Link, error) {
+	return findLinks(ctx, s, "name = ?2", "@", name)
+}
+
+// LinksTo returns the links whose targets may lead to some addresses, by name and target. The resolver
+// decides whether one does.
+func LinksTo(ctx context.Context, s *storage.Store, addresses ...string) (all []Link, _ error) {
+	var queue []Link
 	for _, address := range addresses {
-		addWildcard(address)
+		queue = append(queue, Link{Name: address})
 	}
 
-	for _, l := range links {
-		sources[l.Target] = append(sources[l.Target], l.Name)
-		if l.Kind == route.Account {
-			addWildcard(l.Name)
-		}
-		if !l.indirect {
+	for seen := map[Link]bool{}; len(queue) > 0; queue = queue[1:] {
+		next := Link{Kind: queue[0].Kind, Name: queue[0].Name}
+		if seen[next] {
 			continue
 		}
+		seen[next] = true
 
-		to, err := Resolve(ctx, s, l.Target)
+		found, err := linksToName(ctx, s, next)
 		if err != nil {
 			return nil, err
 		}
-		for _, step := range to.Route {
-			sources[step.Address] = append(sources[step.Address], l.Target)
-		}
+		all = append(all, found...)
+		queue = append(append(queue, found...), Link{Name: "*@" + textutil.DomainOf(next.Name)}) // a group's wildcard
 	}
 
-	leading := route.Upstream(sources, addresses)
-	return slices.DeleteFunc(links, func(l Link) bool { return !leading[l.Target] }), nil
+	slices.SortFunc(all, func(a, b Link) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Target, b.Target), cmp.Compare(a.Kind, b.Kind))
+	})
+	return slices.Compact(all), nil
+}
+
+// linksToName returns the links whose targets may stand for the name of a link.
+func linksToName(ctx context.Context, s *storage.Store, l Link) ([]Link, error) {
+	domain := textutil.DomainOf(l.Name)
+	if l.Kind == route.CatchAll {
+		return findLinks(ctx, s, hasNoEntry, "@", domain)
+	}
+	return findLinks(ctx, s, spellsLocalPart, strings.TrimSuffix(l.Name, "@"+domain), domain)
 }
 
 // Resolve resolves a stored address. One that is no longer valid reaches nobody.

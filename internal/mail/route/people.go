@@ -92,13 +92,9 @@ func (r Route) leadingTo(isEnd func(Step) bool) map[string]bool {
 			sources[next] = append(sources[next], s.Address)
 		}
 	}
-	return Upstream(sources, ends)
-}
 
-// Upstream returns some addresses and all that lead to them, given those that lead directly to each.
-func Upstream(sources map[string][]string, addresses []string) map[string]bool {
 	found := map[string]bool{}
-	for queue := slices.Clone(addresses); len(queue) > 0; queue = queue[1:] {
+	for queue := ends; len(queue) > 0; queue = queue[1:] {
 		if !found[queue[0]] {
 			found[queue[0]] = true
 			queue = append(queue, sources[queue[0]]...)

@@ -4,6 +4,7 @@ package part
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	"trivet/internal/feature"
 	"trivet/internal/feature/reach"
@@ -30,27 +31,21 @@ func (p Reach) Feature() feature.Part {
 	}
 }
 
-// Reporting lists the operations that can change whom an address reaches. Renaming cannot.
-var Reporting = []string{
+// reporting lists the operations that can change whom an address reaches. Renaming cannot.
+var reporting = []string{
 	"account.access.add", "account.access.remove", "account.add", "account.disable", "account.entry.remove",
 	"account.erase", "account.import", "account.lock", "account.offboard", "account.remove", "account.restore",
 	"account.set", "alias.add", "alias.remove", "alias.set", "domain.add", "domain.remove", "domain.restore",
 	"domain.set", "forward.set", "group.add", "group.remove", "group.set", "settings.apply", "sso.sync",
 }
 
-// ReportChanges makes the [Reporting] operations of some features give their changes to [route.Collect].
-func (p Reach) ReportChanges(features []feature.Part) {
-	for _, f := range features {
-		for _, name := range Reporting {
-			if do := f.Operations[name]; do != nil {
-				f.Operations[name] = p.reporting(do)
-			}
-		}
+// Reporting makes an operation give its changes to [route.Collect], if it can have any. That never keeps
+// the operation from running, or makes one that is done fail.
+func (p Reach) Reporting(name string, do control.Operation) control.Operation {
+	if !slices.Contains(reporting, name) {
+		return do
 	}
-}
 
-// reporting never keeps an operation from running, such as a lock-out, or makes one that is done fail.
-func (p Reach) reporting(do control.Operation) control.Operation {
 	return func(ctx context.Context, body []byte) (any, error) {
 		into := route.Collected(ctx)
 		if into == nil {
