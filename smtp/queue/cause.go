@@ -23,6 +23,7 @@ const (
 	causeUnwanted
 	causeFormat
 	causeNoTLS
+	causeRestricted
 	causeDropped
 )
 
@@ -35,7 +36,7 @@ var causesByCode = map[string]cause{
 	"3.": causeUnreachable, "3.4": causeTooLarge, "4.": causeUnreachable,
 	"4.1": causeNoAddress, "4.4": causeNoDomain,
 	"4.6": causeRefused, "5.": causeRefused, "6.": causeFormat,
-	"7.": causeUnwanted, "7.10": causeNoTLS, "7.30": causeNoTLS,
+	"7.": causeUnwanted, "7.2": causeRestricted, "7.10": causeNoTLS, "7.30": causeNoTLS,
 	"7.20": causeUnproven, "7.21": causeUnproven, "7.22": causeUnproven,
 	"7.23": causeUnproven, "7.24": causeUnproven,
 	"7.25": causeUnproven, "7.26": causeUnproven, "7.27": causeUnproven,

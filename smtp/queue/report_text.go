@@ -78,7 +78,8 @@ var english = words{
 			"dangerous. Reword it and leave out attachments, or try another way.",
 		causeFormat: "The mail system there cannot read messages of this form. Send " +
 			"it as plain text, with file names in plain letters.",
-		causeNoTLS: "You required encrypted delivery, which is not available for this recipient.",
+		causeNoTLS:      "You required encrypted delivery, which is not available for this recipient.",
+		causeRestricted: "The group takes mail only from certain senders. Write to one of its members.",
 		causeDropped: "An administrator of our mail system took it out of the queue. " +
 			"Ask them why.",
 	},
@@ -152,6 +153,7 @@ var german = words{
 			"lesen. Senden Sie sie als reinen Text, mit Dateinamen ohne Sonderzeichen.",
 		causeNoTLS: "Sie haben einen verschlüsselten Weg verlangt; zu diesem " +
 			"Empfänger gibt es keinen.",
+		causeRestricted: "Die Gruppe nimmt nur Post bestimmter Absender an. Schreiben Sie einem Mitglied.",
 		causeDropped: "Ein Administrator unseres Mailsystems hat sie aus der " +
 			"Warteschlange genommen. Fragen Sie dort nach.",
 	},
@@ -272,6 +274,10 @@ func (rt *reportText) explain(b *strings.Builder) {
 }
 
 func (rt *reportText) explanation(c cause) string {
+	if rt.forwarded && (c == causeNoAddress || c == causeNoDomain) { // the sender has made no typing error
+		c = causeClosed
+	}
+
 	switch rt.kind {
 	case storage.NoticeFailed:
 		return rt.words.causes[c]

@@ -26,7 +26,7 @@ func (s *Store) heldPart() engine.Part {
 			options INTEGER NOT NULL, notify INTEGER NOT NULL) STRICT`,
 			`CREATE INDEX held_copy_for ON held_copy (on_for, spare, id, size)`,
 		}}, {Version: 51, Piece: 1, SQL: []string{
-			// reader is the account of a held.Reading, or 0 before that, and copy is the content in its mailbox.
+			// reader is the account of a held.Reading, or held.Pending, and copy is the content in its mailbox.
 			// shown marks a copy that is there only because it is held. untold and rescued ask for a notice and
 			// for the release.
 			`ALTER TABLE held_copy ADD COLUMN reader INTEGER NOT NULL DEFAULT 0`,
@@ -141,10 +141,9 @@ func (b *dispatch) hold(t *engine.Tx, message, trail int64) error {
 		if err := boundHeld(t, id, h); err != nil {
 			return err
 		}
-		if err := b.keepForwardersVerdict(t, message, h.For); err != nil {
+		if err := b.awaitReader(t, id, message, h.For); err != nil {
 			return err
 		}
-		t.Changes(heldChanged)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (s *Store) ReadHeld(ctx context.Context, r held.Reading) error {
 }
 
 func applyReadHeld(t *engine.Tx, b held.Reading) (any, error) {
-	rows, err := engine.ScanAll(t.DB, "SELECT * FROM held_copy WHERE id = ? AND reader = 0 AND NOT virus", scanHeld, b.ID)
+	rows, err := engine.ScanAll(t.DB, "SELECT * FROM held_copy WHERE id = ? AND reader = ?", scanHeld, b.ID, held.Pending)
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
@@ -66,10 +66,16 @@ func (row heldRow) show(t *engine.Tx, account int64) error {
 	return err
 }
 
-// keepForwardersVerdict stores the verdict of the account that has an address, which will see the held copy.
-func (b *dispatch) keepForwardersVerdict(t *engine.Tx, message int64, address string) error {
+// awaitReader asks for a reader for a new copy without a virus. If the address that it is held for is an
+// account's, it stores that account's verdict.
+func (b *dispatch) awaitReader(t *engine.Tx, id, message int64, address string) error {
 	if t.Level < route.KeeperLevel {
 		return nil
+	}
+
+	t.Changes(heldChanged)
+	if _, err := t.DB.Exec("UPDATE held_copy SET reader = ? WHERE id = ? AND NOT virus", held.Pending, id); err != nil {
+		return err
 	}
 
 	accounts, err := t.DB.Integers("SELECT id FROM account WHERE address = ?", address)

@@ -113,3 +113,19 @@ func TestKeeperIsToldDailyAndKeepsRoom(t *testing.T) {
 	o.Wait("sending to today's target", func() bool { return o.sentOn("new@far.example", "pills") == 2 })
 	o.Verify()
 }
+
+func TestHeldJunkAfterADeparture(t *testing.T) {
+	t.Parallel()
+	o := newScannedOffice(t)
+	o.Command("", "forward", "add", "ann@"+domain, "private@far.example")
+	o.junk("order", "Hello.", "ann")
+	o.Command("", "account", "offboard", "ann@"+domain, "bob@"+domain)
+	if out, err := o.Try("", "spam", "held", "release", heldMail(o.Node)[0].ID.String()); err == nil {
+		t.Errorf("a release to the leaver's private address gave %s, want a refusal", out)
+	}
+
+	o.Command("", "alias", "add", "info@"+domain, "bob@"+domain, "info@far.example")
+	o.Command("", "account", "disable", "bob@"+domain)
+	o.junk("enquiry", "Hello.", "info")
+	o.awaitFolder("admin", "enquiry", "Junk")
+}

@@ -155,12 +155,23 @@ func (j *letterJudge) checkFailure(end reachEnd) {
 
 	switch {
 	case j.senderWasTold():
+	case j.letter.proof == loggedIn && j.readsNowhere(j.letter.sender):
+	case ofMember && slices.ContainsFunc(ends, func(e reachEnd) bool {
+		return slices.ContainsFunc(e.path, func(g *reachEntry) bool { return g.kind == groupEntry && j.readsNowhere(g.owner) })
+	}):
 	case ofMember && (ownerHasIt || j.count(sighting.isReport, owners...) > 0):
 	case j.letter.proven() && !ofMember:
 		j.fail(ruleReached, "the copy for %s failed; want a report to the sender", end.address)
 	case !ownerHasIt:
 		j.fail(ruleReached, "the copy for %s failed; want a notice and the message at one of %s", end.address, owners)
 	}
+}
+
+// readsNowhere reports whether all of a person's own mail goes to addresses that fail after Postfix's 250.
+// A report follows it there, and SMTP allows no report about a report.
+func (d reachDirectory) readsNowhere(person string) bool {
+	ends := matching(d.ends(&reachLetter{}, nil, person), func(e reachEnd) bool { return e.kind != endsInLoop })
+	return len(ends) > 0 && !slices.ContainsFunc(ends, func(e reachEnd) bool { return !strings.HasSuffix(e.address, fullDomain) })
 }
 
 // checkHeld checks junk for an outside address, unless the address that passes it on also leads to a mailbox.

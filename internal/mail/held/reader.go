@@ -18,6 +18,10 @@ const (
 // Nobody is the [Reading.Account] of a copy that no account may see.
 const Nobody = -1
 
+// Pending is the reader of a copy before its [Reading]. A copy that an earlier release has held has the
+// reader 0, and is put into no mailbox.
+const Pending = -2
+
 // Reading gives a held copy to the account that decides whether it is junk.
 type Reading struct {
 	ID      int64 `cbor:"1,keyasint"`

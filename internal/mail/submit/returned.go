@@ -63,7 +63,7 @@ func (s *Service) resolveReturnPath(ctx context.Context, p envelope.Path) (to st
 func (r *router) lateFailure(ctx context.Context, to *Recipient) ([]messageCopy, error) {
 	m := r.message
 	text := headerAndBody{slices.Concat(m.header, []byte(m.separator)), m.spool, m.bodyOffset}
-	report, err := inbound.ReadReport(text, m.structure.Root, inbound.Envelope{NullSender: true})
+	report, err := inbound.ReadReport(text, m.structure.Root, inbound.Envelope{NullSender: true, Trace: r.id}) // it need not name one
 	if err != nil || report == nil || report.Complaint || !r.service.hasKeepers() {
 		return nil, nil // a report that cannot be read is mail like any other
 	}

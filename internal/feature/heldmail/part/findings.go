@@ -6,9 +6,11 @@ import (
 	"slices"
 
 	"trivet/internal/base/textutil"
+	"trivet/internal/feature"
 	"trivet/internal/feature/reach"
 	"trivet/internal/mail/held"
 	"trivet/node/health"
+	"trivet/storage/engine"
 	"trivet/web"
 )
 
@@ -21,7 +23,8 @@ func (h heldMail) findings(ctx context.Context) (all []health.Finding) {
 	settings, settingsErr := h.settings(ctx)
 	leaves, leavesErr := h.passesMailOn(ctx)
 	copies, err := h.store.HeldCopies(ctx, held.Filter{})
-	if err := cmp.Or(settingsErr, leavesErr, err); err != nil {
+	unseen, unseenErr := feature.Query(ctx, h.store, "SELECT id FROM held_copy WHERE reader = 0 AND NOT spare AND NOT virus", engine.FirstInteger)
+	if err := cmp.Or(settingsErr, leavesErr, unseenErr, err); err != nil {
 		return []health.Finding{{Check: health.Say("held"), Status: health.Fail, Found: web.Verbatim(err.Error())}}
 	}
 
@@ -33,7 +36,13 @@ func (h heldMail) findings(ctx context.Context) (all []health.Finding) {
 		all = append(all, health.Finding{Check: health.Say("unscanned"), Status: health.Warn,
 			Found: health.Say("unscanned-found"), Advice: health.Say("unscanned-advice")})
 	}
-	return append(all, waiting(copies)...)
+
+	found := waiting(copies)
+	if len(unseen) > 0 && len(found) > 0 && found[0].Status == health.OK {
+		found[0].Status = health.Warn
+		found[0].Advice = health.Say("held-unseen", len(unseen))
+	}
+	return append(all, found...)
 }
 
 // waiting tells of the held copies that were delivered to no mailbox. It warns when an address has used half its room.

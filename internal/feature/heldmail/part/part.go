@@ -72,13 +72,7 @@ func (h heldMail) list(ctx context.Context, in Search) ([]held.Copy, error) {
 }
 
 func (h heldMail) release(ctx context.Context, in Selection) ([]held.Copy, error) {
-	return h.change(ctx, in, func(c held.Copy) error {
-		to, err := h.store.Resolve(ctx, c.For)
-		if err != nil {
-			return err
-		}
-		return h.store.ReleaseHeld(ctx, c, to.Route)
-	})
+	return h.change(ctx, in, func(c held.Copy) error { return h.sendOn(ctx, c) })
 }
 
 func (h heldMail) remove(ctx context.Context, in Selection) ([]held.Copy, error) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -29,8 +30,8 @@ func (h heldMail) serveReaders(ctx context.Context) error {
 		return nil
 	}
 	return errors.Join(
-		h.each(ctx, "rescued", h.sendOn),
-		h.each(ctx, "reader = 0 AND NOT virus", h.findReader),
+		h.each(ctx, "rescued", h.sendRescued),
+		h.each(ctx, fmt.Sprint("reader = ", held.Pending), h.findReader),
 		h.makeRoom(ctx),
 		h.tellReaders(ctx),
 	)
@@ -49,8 +50,8 @@ func (h heldMail) each(ctx context.Context, condition string, do func(context.Co
 	return err
 }
 
-// findReader gives a copy to its keeper, who sees it in Junk unless its address has led to a mailbox. Nobody
-// sees what was held for an address that is gone, or for an earlier holder.
+// findReader gives a copy to its keeper, who sees it in Junk unless its address has led to a mailbox in use.
+// Nobody sees what was held for an address that is gone, or for an earlier holder.
 func (h heldMail) findReader(ctx context.Context, c held.Copy) error {
 	to, resolveErr := reach.Resolve(ctx, h.store, c.For)
 	since, sinceErr := h.store.People.HeldSince(ctx, to.Route.Find(c.For).Account, c.For)
@@ -63,14 +64,26 @@ func (h heldMail) findReader(ctx context.Context, c held.Copy) error {
 	}
 
 	mailboxes, _ := to.Destinations()
-	r := held.Reading{ID: c.ID, Account: keepers[0].ID, Show: !c.Spare || len(mailboxes) == 0}
+	isRead := slices.ContainsFunc(mailboxes, func(a storage.Account) bool { return !a.Disabled })
+	r := held.Reading{ID: c.ID, Account: keepers[0].ID, Show: !c.Spare || !isRead}
 	if r.Message, err = h.store.StoredCopy(ctx, c.Trace, r.Account); err != nil {
 		return err
 	}
 	return h.store.ReadHeld(ctx, r)
 }
 
-// sendOn releases a rescued copy to those of its recipients to whom the address still leads, or else to
+// sendRescued ends the hold of a copy that its reader has, even if it no longer goes anywhere.
+func (h heldMail) sendRescued(ctx context.Context, c held.Copy) error {
+	err := h.sendOn(ctx, c)
+	if errors.Is(err, errNoTarget) {
+		return h.store.RemoveHeld(ctx, c.ID)
+	}
+	return err
+}
+
+var errNoTarget = errors.New("the address no longer leads to its recipients")
+
+// sendOn releases a copy to those of its recipients to whom the address still leads, or else to
 // today's. A former target may be a thief's or a leaver's.
 func (h heldMail) sendOn(ctx context.Context, c held.Copy) error {
 	to, err := reach.Resolve(ctx, h.store, c.For)
@@ -86,8 +99,9 @@ func (h heldMail) sendOn(ctx context.Context, c held.Copy) error {
 		})
 	}
 
-	if len(c.Recipients) == 0 { // the reader has the message
-		return h.store.RemoveHeld(ctx, c.ID)
+	if len(c.Recipients) == 0 && !c.Virus { // the store refuses a virus
+		return &storage.Error{Op: fmt.Sprintf("release the message %d for %s", c.ID, c.For), Kind: storage.KindInvalid,
+			Err: errNoTarget, Hint: "give the address a remote target again, or use 'trivet spam held remove'"}
 	}
 	return h.store.ReleaseHeld(ctx, c, to.Route)
 }
