@@ -143,6 +143,7 @@ type Options struct {
 
 	Description *founding.Description // if not nil, the node admits the machines that have it too
 	ServiceName string                // if not empty, a cluster that has never had a name takes it
+	ListenGiven bool                  // Settings.Listen replaces the listeners of node.toml
 }
 
 // Open locks a data directory that was set up or joined, and opens its listeners, state and log.
@@ -230,6 +231,7 @@ func assemble(o Options, open config.Listeners) (n *Node, err error) {
 
 	n.makeParts()
 	n.cluster.Description = o.Description
+	n.cluster.ListenGiven = o.ListenGiven
 	n.cluster.WantedName = o.ServiceName
 	n.addFeatures()
 

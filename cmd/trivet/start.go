@@ -85,7 +85,7 @@ func (st *starter) run(ctx context.Context) error {
 
 	log = config.NewLogger(st.Err, s)
 	options := node.Options{Settings: s, Log: log, Inherited: inherited, Description: st.plan.Description,
-		ServiceName: st.plan.ServiceName}
+		ServiceName: st.plan.ServiceName, ListenGiven: st.flags.Changed(config.KeyListen)}
 	return st.serve(ctx, options, func(*node.Node) error { return notifyReady(log) })
 }
 

@@ -33,7 +33,7 @@ type Listener struct {
 	Name    string `json:"name"`
 	Address string `json:"address"`
 	Opened  bool   `json:"opened"` // false if it was open before
-	// Overridden reports that the node runs with other listeners than node.toml has. If they come
+	// Overridden reports that the node did not take its listeners from node.toml. If they come
 	// from --listen, the next start does not open this one.
 	Overridden bool `json:"overridden,omitempty"`
 }
@@ -141,7 +141,8 @@ func (m *Membership) openListener(op string, in ListenRequest) (Listener, error)
 	}
 	open := m.Listening()
 	l := Listener{Node: m.ID(), Name: in.Name, Address: open[in.Name].Addr().String(), Opened: true}
-	l.Overridden = len(saved) != len(open)
+	// 'trivet start' keeps the cluster listener even if its list omits it.
+	l.Overridden = len(saved) != len(open) || m.ListenGiven && in.Name != config.ListenCluster
 	for name, address := range m.Settings.Listen {
 		l.Overridden = l.Overridden || saved[name] != address
 	}

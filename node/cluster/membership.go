@@ -44,6 +44,8 @@ type Membership struct {
 	Description *founding.Description
 	// WantedName is the service name that the node was started with, if any. It is set like Description.
 	WantedName string
+	// ListenGiven reports that the node was started with listeners that replace those of node.toml.
+	ListenGiven bool
 
 	admitting atomic.Bool // set by Gather; the cluster port opens before the store can write
 	identity  *identity
