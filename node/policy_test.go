@@ -21,7 +21,7 @@ func TestPolicyAppliesWithoutARestart(t *testing.T) {
 		size string
 		fits bool
 	}{{"2000", false}, {"90000000", true}} {
-		l.do("policy.set", `"name":"max-message-size","value":"`+c.size+`"`)
+		l.do("policy.set", `"force":true,"name":"max-message-size","value":"`+c.size+`"`)
 
 		client, err := smtp.Dial(address)
 		l.must(err)

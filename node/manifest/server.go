@@ -57,8 +57,8 @@ func policySteps(now, wanted map[string]any, step func(string, any, string, ...a
 		case value == stored:
 		case value == "":
 			step(policypart.Remove.Name, control.Named{Name: name}, "return %s to its default", name)
-		default:
-			step(policypart.Set.Name, policypart.Change{Name: name, Value: value}, "set %s to %s", name, value)
+		default: // forced, because an export may have any size that setup accepts
+			step(policypart.Set.Name, policypart.Change{Name: name, Value: value, Force: true}, "set %s to %s", name, value)
 		}
 	}
 	return nil

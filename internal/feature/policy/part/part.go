@@ -30,7 +30,11 @@ var (
 type Change struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
+	Force bool   `json:"force,omitempty" help:"accept a max-message-size under 64KiB"`
 }
+
+// leastMessageSize is the limit below which a size probably lacks its unit.
+const leastMessageSize config.Size = 64 << 10
 
 // Policy describes one rule for users.
 type Policy struct {
@@ -95,6 +99,12 @@ func (p part) survey(ctx context.Context) (all []Policy, nodes int, _ error) {
 func (p part) set(ctx context.Context, in Change) (Policy, error) {
 	if in.Value == "" {
 		return Policy{}, control.Invalid("set "+in.Name, "the value is empty; 'trivet policy remove' restores the default")
+	}
+
+	var size config.Size
+	if in.Name == "max-message-size" && !in.Force && size.Set(in.Value) == nil && size < leastMessageSize {
+		return Policy{}, control.Invalid("set "+in.Name,
+			"a limit of %d bytes would refuse most mail; write at least %s, with a unit, such as 25MiB", size, leastMessageSize)
 	}
 	return p.change(ctx, in)
 }
