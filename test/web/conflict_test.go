@@ -107,11 +107,12 @@ func TestPolicyFormNoticesACommand(t *testing.T) {
 	n := harness.NewOffice(t)
 	v := n.Visitor("admin@" + domain)
 	form := func() string {
-		return stampedForm(t, v.Get("/admin/settings"), "user-policy") + "&name=empty-trash-after&value="
+		return stampedForm(t, v.Get("/admin/settings"), "user-policy") + "&empty-trash-after="
 	}
 
-	n.Has(v.Post("/admin/settings", form()+"720h"), "200 OK")
-	n.Run("policy list", `"720h`)
+	n.Has(v.Post("/admin/settings", form()+"720h&submission-messages=77&max-message-size=50MiB"), "200 OK", "Saved.", "!admin.done")
+	n.Run("settings export", "720h", "submission-messages = '77'", "!max-message-size")
+	n.Has(v.Post("/admin/settings", form()+"720h&max-message-size=25"), "a limit of 25 bytes", `value="25"`)
 
 	outdated := form()
 	n.Run("policy set empty-trash-after 48h")

@@ -286,7 +286,7 @@ func (a *Admin) do(w http.ResponseWriter, c *call, section *section) error {
 	in, err := act.input(c, f)
 	if err == nil {
 		var changes []route.Change
-		err = c.ops.Operate(route.Collect(r.Context(), &changes), c.Account, act.op, in, &c.Result)
+		err = c.operate(route.Collect(r.Context(), &changes), act.op, in)
 		c.noteReach(changes)
 	}
 	if err != nil {
@@ -313,6 +313,22 @@ func (a *Admin) do(w http.ResponseWriter, c *call, section *section) error {
 	c.passMentions(query)
 	query["reach"] = c.reach
 	http.Redirect(w, r, back+"?"+query.Encode(), http.StatusSeeOther)
+	return nil
+}
+
+// series is the input of an action that runs its operation once for each element, until one fails.
+type series []any
+
+func (c *call) operate(ctx context.Context, op string, in any) error {
+	all, several := in.(series)
+	if !several {
+		all = series{in}
+	}
+	for _, one := range all {
+		if err := c.ops.Operate(ctx, c.Account, op, one, &c.Result); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

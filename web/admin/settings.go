@@ -6,15 +6,29 @@ import "fmt"
 var settingsActions = map[string]action{
 	"settings-try":   {op: "settings.try", show: true, input: settingsText},
 	"settings-apply": {op: "settings.apply", show: true, input: settingsText},
-	"user-policy": {op: "policy.set", input: func(_ *call, f form) (any, error) {
-		return object{"name": f.text("name"), "value": f.text("value")}, nil
-	}},
+	"user-policy":    {op: "policy.set", input: changedPolicies},
 	"withhold": {op: "imap.withhold", input: func(_ *call, f form) (any, error) {
 		return object{"account": f.text("account"), "client": f.text("client"), "capabilities": f.list("capabilities"), "undo": f.on("undo"), "strict": true}, nil
 	}},
 }
 
 func settingsText(_ *call, f form) (any, error) { return object{"text": f.Get("text")}, nil }
+
+// changedPolicies leaves out the values that the form only repeats, so that a default stays one.
+func changedPolicies(c *call, f form) (any, error) {
+	var now []struct{ Name, Value string }
+	if err := c.ask("policy.list", object{}, &now); err != nil {
+		return nil, err
+	}
+
+	var changed series
+	for _, p := range now {
+		if value := f.text(p.Name); f.Has(p.Name) && value != p.Value {
+			changed = append(changed, object{"name": p.Name, "value": value})
+		}
+	}
+	return changed, nil
+}
 
 // settingsPage holds the current settings as text, or the visitor's edited version.
 type settingsPage struct {
