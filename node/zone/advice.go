@@ -22,7 +22,7 @@ func (p *publication) adapt(ctx context.Context, d Lookups, today survey) {
 
 	p.today = today
 	p.strangeMX = slices.DeleteFunc(p.otherMX(), func(host string) bool {
-		return p.Shared != nil || len(p.gatewaysAt(ctx, d, host)) > 0
+		return p.Shared != nil || p.isFilter(ctx, d, host)
 	})
 	p.STS = p.stsPolicy()
 	p.spf = p.adviseSPF(ctx, d)
@@ -52,6 +52,15 @@ func (p publication) gatewaysAt(ctx context.Context, d Lookups, host string) []q
 	})
 }
 
+// isFilter reports whether a host belongs to a gateway that is no domain's old server. An old server may
+// have the users of other domains too.
+func (p publication) isFilter(ctx context.Context, d Lookups, host string) bool {
+	p.Gateways = p.gatewaysAt(ctx, d, host)
+	return len(p.Gateways) > 0 && !slices.ContainsFunc(p.Routes, func(r storage.QueueRoute) bool {
+		return r.Shared && len(p.gatewaysAt(ctx, d, r.Host)) > 0
+	})
+}
+
 // nodeNames returns the nodes' host names, in the same order on every node.
 func (p publication) nodeNames() []string {
 	return slices.Sorted(slices.Values(cluster.HostNames(p.Hosts)))
@@ -60,14 +69,14 @@ func (p publication) nodeNames() []string {
 // otherMX returns the MX hosts that are not nodes.
 func (p publication) otherMX() []string { return without(p.today.mx, cluster.HostNames(p.Hosts)) }
 
-// mxIsElsewhere reports whether the domain has MX hosts, and none is a node.
+// mxIsElsewhere reports whether the domain has MX hosts, and the nodes are at most a stranger's backup.
 func (p publication) mxIsElsewhere() bool {
-	return len(p.today.mx) > 0 && len(p.otherMX()) == len(p.today.mx)
+	return len(p.today.mx) > 0 && len(p.otherMX()) == len(p.today.mx) || p.mailIsElsewhere()
 }
 
-// mailIsElsewhere reports whether no MX host is known to pass mail on to the nodes.
+// mailIsElsewhere reports whether no preferred MX host is known to pass mail on to the nodes.
 func (p publication) mailIsElsewhere() bool {
-	return len(p.today.mx) > 0 && len(p.strangeMX) == len(p.today.mx)
+	return len(p.today.preferredMX) > 0 && len(without(p.today.preferredMX, p.strangeMX)) == 0
 }
 
 // isMoving reports whether the domain has users on another server.
@@ -92,8 +101,8 @@ func (p publication) stsPolicy() web.STSPolicy {
 	return policy
 }
 
-// dmarcRecord returns the DMARC record. The present one stays if it is stricter, and while another server,
-// which may not sign, has users.
+// dmarcRecord returns the DMARC record. The present one keeps its tags, and stays as it is while another
+// server, which may not sign, has users.
 func (p publication) dmarcRecord() Record {
 	policy, why := "quarantine", health.Say("why-dmarc")
 	if p.isMoving() {
@@ -106,11 +115,39 @@ func (p publication) dmarcRecord() Record {
 	}
 
 	present, err := dmarc.ParseRecord(p.today.dmarc[0])
-	if err == nil && (p.isMoving() || present.Policy == dmarc.PolicyReject && len(present.Reports) > 0) {
-		r.Value = QuotedText(p.today.dmarc[0])
-		r.adopted = true
+	if err != nil {
+		return r
 	}
+
+	text := p.today.dmarc[0]
+	if !p.isMoving() && len(present.Reports) == 0 {
+		text = withTag(text, "rua", "mailto:"+ReportsTo+"@"+p.Domain)
+	}
+	if !p.isMoving() && present.Policy == dmarc.PolicyNone {
+		text = withTag(text, "p", policy)
+	}
+	r.adopted = p.isMoving() || QuotedText(text) != r.Value
+	r.Value = QuotedText(text)
 	return r
+}
+
+// withTag returns a DMARC record in which a tag has the given value.
+func withTag(record, name, value string) string {
+	tags, tag := strings.Split(strings.TrimRight(record, "; \t"), ";"), " "+name+"="+value
+	i := slices.IndexFunc(tags, func(present string) bool {
+		key, _, _ := strings.Cut(present, "=")
+		return strings.EqualFold(strings.TrimSpace(key), name)
+	})
+
+	switch {
+	case i >= 0:
+		tags[i] = tag
+	case name == "p": // it must follow the version
+		tags = slices.Insert(tags, 1, tag)
+	default:
+		tags = append(tags, tag)
+	}
+	return strings.Join(tags, ";")
 }
 
 // reason returns the text whose key in the messages ends in why.
@@ -137,6 +174,8 @@ func (p publication) waitOf(r Record) (wait web.Phrase) {
 		return reason("sts")
 	case isSTS && len(p.today.sts) > 0: // the present policy may be what stops mail
 		return wait
+	case isSPF && p.spfGoesWithMX():
+		return reason("mx-and-spf")
 	case p.mailIsElsewhere():
 		return reason("mail-elsewhere")
 	case p.Shared != nil && !isSPF && !isSTS && purpose != purposeDMARC && purpose != purposeTLSRPT:
@@ -153,8 +192,16 @@ func (p publication) waitOfMX() (wait web.Phrase) {
 		return reason("gateway")
 	case p.forbidsNodes():
 		return reason("forbidden")
+	case p.spfGoesWithMX():
+		return reason("mx-and-spf")
 	}
 	return reason("other-mx")
+}
+
+// spfGoesWithMX reports whether the domain's first SPF record is due with the change of its MX records.
+// Any earlier, it would fail the old server, whose outgoing addresses are unknown.
+func (p publication) spfGoesWithMX() bool {
+	return len(p.today.spf) == 0 && p.mailIsElsewhere() && !p.forbidsNodes()
 }
 
 // forbidsNodes reports whether another server's MTA-STS policy excludes a node.
@@ -189,7 +236,7 @@ func (r Record) stage() int {
 	switch {
 	case !r.waits():
 		return 0
-	case r.Type == "MX":
+	case r.Type == "MX", r.Wait.Key == reason("mx-and-spf").Key:
 		return 1
 	}
 	return 2

@@ -24,7 +24,7 @@ const soleSPF = "v=spf1 mx -all"
 
 // spfAdvice is what becomes of a domain's SPF record.
 type spfAdvice struct {
-	oldServer []string   // the terms that the server which shares the domain needs
+	oldServer []string   // the terms that the old server needs
 	lacking   []string   // the terms that the present record gains
 	extended  string     // the present record with those; "": a new record is advised
 	wait      web.Phrase // why extended cannot be published
@@ -70,13 +70,18 @@ func (p publication) adviseSPF(ctx context.Context, d Lookups) spfAdvice {
 	a.lacking = p.lackingTerms(termsOf(present))
 	a.extended = present
 	if len(a.lacking) > 0 {
-		a.extended = purposeSPF + " " + strings.Join(a.lacking, " ") + present[len(purposeSPF):]
+		a.extended = withTerms(present, a.lacking)
 		a.wait = waitOfSPF(ctx, d, a.extended)
 	}
 	if len(p.today.spf) > 1 {
 		a.wait = reason("conflict")
 	}
 	return a
+}
+
+// withTerms returns a record with more terms before its own.
+func withTerms(record string, terms []string) string {
+	return strings.Join(append([]string{purposeSPF}, terms...), " ") + record[len(purposeSPF):]
 }
 
 func termsOf(record string) []string {
@@ -114,16 +119,46 @@ func (p publication) lackingTerms(have []string) []string {
 	return without(terms, have)
 }
 
-// oldServerTerms returns the terms for the server that shares the domain, unless the present record
+// oldServerTerms returns the terms that keep the old server authorised when the MX records change.
+func (p publication) oldServerTerms(ctx context.Context, d Lookups, present string) []string {
+	terms := p.sharedTerms(ctx, d, present)
+	lengths, byMX := p.mxTerm(present)
+	if !byMX || !p.mxIsElsewhere() {
+		return terms
+	}
+
+	record := withTerms(present, terms)
+	for _, host := range slices.Sorted(slices.Values(p.otherMX())) {
+		term := "a:" + host + lengths
+		if host != "" && !slices.Contains(terms, term) && !p.passesAny(ctx, d, record, addressesOf(ctx, d, host)) {
+			terms = append(terms, term)
+		}
+	}
+	return terms
+}
+
+// mxTerm reports whether a record authorises the domain's MX hosts, and with which prefix lengths, as in "/24".
+func (p publication) mxTerm(record string) (lengths string, found bool) {
+	for _, term := range termsOf(record) {
+		if name, _, _ := strings.Cut(term, "/"); name == "mx" || hostName(name) == "mx:"+p.Domain {
+			return term[len(name):], true
+		}
+	}
+	return "", false
+}
+
+// sharedTerms returns the terms for the server that shares the domain, unless the present record
 // authorises it whatever the MX records say. That server sends from a gateway's addresses, if there is one.
-func (p publication) oldServerTerms(ctx context.Context, d Lookups, present string) (terms []string) {
+func (p publication) sharedTerms(ctx context.Context, d Lookups, present string) (terms []string) {
 	if p.Shared == nil {
 		return nil
 	}
 
 	gateways := p.gatewaysAt(ctx, d, p.Shared.Host)
-	byMX := slices.Contains(termsOf(present), "mx") && slices.Contains(p.today.mx, hostName(p.Shared.Host))
-	if len(gateways) == 0 && !byMX { // an unrelated gateway must not stand in for a host that relies on mx
+	_, byMX := p.mxTerm(present)
+	authorised := byMX && slices.Contains(p.today.mx, hostName(p.Shared.Host)) ||
+		p.passesAny(ctx, d, present, addressesOf(ctx, d, p.Shared.Host))
+	if len(gateways) == 0 && !authorised { // an unrelated gateway must not stand in for a host that passes
 		gateways = p.Gateways
 	}
 
@@ -145,14 +180,18 @@ func (p publication) oldServerTerms(ctx context.Context, d Lookups, present stri
 		}
 	}
 
-	passes := func(ip netip.Addr) bool {
-		query := spf.Query{IP: ip, MailFrom: ReportsTo + "@" + p.Domain, Now: time.Now()}
-		return spf.Check(ctx, withoutMX{d, p.Domain, present}, query).Result == spf.Pass
-	}
-	if slices.ContainsFunc(addresses, passes) {
+	if p.passesAny(ctx, d, present, addresses) {
 		return nil
 	}
 	return terms
+}
+
+// passesAny reports whether a record authorises one of addresses, whatever the MX records say.
+func (p publication) passesAny(ctx context.Context, d Lookups, record string, addresses []netip.Addr) bool {
+	return slices.ContainsFunc(addresses, func(ip netip.Addr) bool {
+		query := spf.Query{IP: ip, MailFrom: ReportsTo + "@" + p.Domain, Now: time.Now()}
+		return spf.Check(ctx, withoutMX{d, p.Domain, record}, query).Result == spf.Pass
+	})
 }
 
 // withoutMX is the DNS in which a domain has a given SPF record, and no MX record.

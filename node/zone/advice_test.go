@@ -35,11 +35,8 @@ func (d zoneDNS) LookupTXT(ctx context.Context, name string) (texts []string, _ 
 	return texts, nil
 }
 
-func (d zoneDNS) LookupMX(_ context.Context, name string) (all []*net.MX, _ error) {
-	for _, host := range surveyOf(hostName(name), d.records).mx {
-		all = append(all, &net.MX{Host: host})
-	}
-	return all, d.Err
+func (d zoneDNS) LookupMX(_ context.Context, name string) ([]*net.MX, error) {
+	return mxOf(hostName(name), d.records), d.Err
 }
 
 func oneNode() publication {
@@ -50,6 +47,8 @@ func oneNode() publication {
 func TestAdviceWithOtherServers(t *testing.T) {
 	const oldMX, ourMX = "@ MX 1 mx.old.example.", "@ MX 10 mail.example.org."
 	shared := &storage.QueueRoute{Host: "mx.old.example"}
+	sibling := storage.QueueRoute{Domain: "example.com", Host: "in.old.example"}
+	sibling.Shared = true
 	old := []queue.Gateway{{Name: "192.0.2.7/32", Networks: []netip.Prefix{netip.MustParsePrefix("192.0.2.7/32")}}}
 	networks := []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}
 	alone := "_mta-sts TXT v=STSv1; id=" + oneNode().stsPolicy().ID()
@@ -57,13 +56,30 @@ func TestAdviceWithOtherServers(t *testing.T) {
 	for name, c := range map[string]struct {
 		zone, forbidden []string
 		shared          *storage.QueueRoute
+		routes          []storage.QueueRoute
 		gateways        []queue.Gateway
 		want            []string // parts of the advice, the findings and the policy
 	}{
 		"alone": {zone: []string{ourMX, alone},
 			want: []string{"now @ TXT v=spf1 mx -all", "ok TXT _mta-sts.@", "mode: enforce"}},
 		"before the move": {zone: []string{oldMX, "@ TXT v=spf1 mx -all"},
-			want: []string{"now @ TXT v=spf1 a:mail.@ mx -all", "other-mx @ MX", "mail-elsewhere _dmarc", "fail MX"}},
+			want: []string{"now @ TXT v=spf1 a:mail.@ a:mx.old.example mx -all", "other-mx @ MX", "mail-elsewhere _dmarc", "fail MX"}},
+		"mx with a network": {zone: []string{oldMX, "@ TXT v=spf1 mx:example.org/24 -all"},
+			want: []string{"now @ TXT v=spf1 a:mail.@ a:mx.old.example/24 mx:@/24 -all"}},
+		"no SPF record": {zone: []string{oldMX}, want: []string{"mx-and-spf @ MX", "mx-and-spf @ TXT"}},
+		"another domain's old server": {zone: []string{oldMX},
+			routes:   []storage.QueueRoute{sibling},
+			gateways: []queue.Gateway{{Name: "_spf.old.example", Networks: networks}},
+			want:     []string{"mx-and-spf @ TXT", "mail-elsewhere _dmarc", "mail-elsewhere autoconfig"}},
+		"a lesser MX": {zone: []string{oldMX, "@ MX 20 mail.example.org."},
+			want: []string{"mx-and-spf @ TXT", "mail-elsewhere _dmarc", "mail-elsewhere autoconfig", "warn MX"}},
+		"DMARC without reports": {zone: []string{ourMX, "_dmarc TXT v=DMARC1; p=reject; sp=none;"},
+			want: []string{"now _dmarc.@ TXT v=DMARC1; p=reject; sp=none; rua=mailto:postmaster@@\n"}},
+		"DMARC that asks nothing": {zone: []string{ourMX, "_dmarc TXT v=DMARC1; p=none; sp=reject; rua=mailto:a@b.example"},
+			want: []string{"now _dmarc.@ TXT v=DMARC1; p=quarantine; sp=reject; rua=mailto:a@b.example\n"}},
+		"an unrelated provider": {zone: []string{oldMX, "@ TXT v=spf1 ip4:192.0.2.7 -all"}, shared: shared,
+			gateways: []queue.Gateway{{Name: "_spf.other.example", Networks: networks}},
+			want:     []string{"now @ TXT v=spf1 a:mail.@ ip4:192.0.2.7 -all"}},
 		"shared": {zone: []string{oldMX}, shared: shared, gateways: old,
 			want: []string{"now @ TXT v=spf1 a:mail.@ ip4:192.0.2.7 ~all", "p=none", "now _mta-sts", "shared autodiscover",
 				"ok MX", "mode: testing", "mx: mx.old.example"}},
@@ -92,7 +108,7 @@ func TestAdviceWithOtherServers(t *testing.T) {
 			d := zoneDNS{records: zoneOf(c.zone...)}
 			d.Addresses = map[string]string{"mx.old.example": "192.0.2.7", "mail.example.org": "192.0.2.1"}
 			p := oneNode()
-			p.Shared, p.Gateways = c.shared, c.gateways
+			p.Shared, p.Gateways, p.Routes = c.shared, c.gateways, c.routes
 
 			today := new(Zones).survey(t.Context(), d, p.Domain)
 			today.forbidden = c.forbidden
@@ -134,6 +150,11 @@ func wantPublishingToAgree(t *testing.T, p publication, d zoneDNS) {
 
 	for _, r := range p.records() {
 		i := slices.IndexFunc(plan.steps, func(s Step) bool { return s.record.Equal(r.plain()) })
+		kept := slices.ContainsFunc(plan.steps, func(s Step) bool { return s.Action == actionKeep && s.Name == r.plain().Name })
+		isBackup := r.Type == "MX" && slices.Contains(p.today.mx, p.Hosts[0].Name)
+		if i < 0 && kept && (isBackup || purposeOf(r.plain()) == purposeDMARC) {
+			continue // publishing leaves the owner's preference and policy alone
+		}
 		if i < 0 || r.waits() && plan.steps[i].Action != actionHold || r.adopted && plan.steps[i].claimed {
 			t.Errorf("the advice has %s, waiting for %q; the plan has %+v", r.line(), r.Wait, plan.steps)
 		}

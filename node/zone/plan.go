@@ -206,7 +206,8 @@ func (p *planner) adapt(ctx context.Context) {
 	for _, r := range p.present {
 		switch purpose := purposeOf(r); {
 		case purpose == purposeMX && (replacesMX || r.In(p.owned)):
-			r.Value = "10 " + p.hosts[0]
+			preference, _, _ := strings.Cut(r.Value, " ")
+			r.Value = preference + " " + p.hosts[0]
 		case purpose == purposeSPF && r.In(p.owned), purpose == purposeDMARC && slices.Contains(p.replace, r.Name):
 			continue
 		}

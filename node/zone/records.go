@@ -58,6 +58,7 @@ type publication struct {
 	// Shared leads to the server that has some of the domain's users, or is nil.
 	Shared   *storage.QueueRoute
 	Gateways []queue.Gateway
+	Routes   []storage.QueueRoute // of all domains
 
 	// [publication.adapt] sets the rest.
 	today     survey
@@ -89,6 +90,7 @@ func (z *Zones) publication(ctx context.Context, name string) (publication, erro
 	if err != nil {
 		return p, err
 	}
+	p.Routes = routes
 	p.Smarthost = SmarthostOf(routes, domain.Name)
 	p.Shared = sharedRoute(routes, domain.Name)
 	p.STS = p.stsPolicy()

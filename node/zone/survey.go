@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -27,6 +29,7 @@ var errNotSurveyed = errors.New("the DNS was not asked")
 // survey holds the records that a domain has today, as far as the advice depends on them.
 type survey struct {
 	mx              []string // host names
+	preferredMX     []string // those that senders try first
 	mxUnknown       bool
 	spf, dmarc, sts []string
 	err             error // of a lookup
@@ -66,18 +69,16 @@ func (z *Zones) survey(ctx context.Context, d Lookups, domain string) (s survey)
 	all.Go(func() { s.sts, errs[3] = lookUpTexts(ctx, d, "_mta-sts."+domain, purposeSTS) })
 	all.Wait()
 
-	s.mx, s.mxUnknown = mx.hosts, !mx.answered
+	s.mx, s.preferredMX, s.mxUnknown = mx.hosts, mx.preferred, !mx.answered
 	s.err = cmp.Or(errs[:]...)
 	return s
 }
 
 // surveyOf is like [Zones.survey] for the records of a zone.
 func surveyOf(domain string, records []dnsprovider.Record) (s survey) {
+	s.mx, s.preferredMX = mxHosts(mxOf(domain, records))
 	for _, r := range records {
 		switch r.Name + " " + purposeOf(r) {
-		case domain + " " + purposeMX:
-			_, host, _ := strings.Cut(r.Value, " ")
-			s.mx = append(s.mx, hostName(host))
 		case domain + " " + purposeSPF:
 			s.spf = append(s.spf, r.Value)
 		case "_dmarc." + domain + " " + purposeDMARC:
@@ -87,6 +88,29 @@ func surveyOf(domain string, records []dnsprovider.Record) (s survey) {
 		}
 	}
 	return s
+}
+
+// mxOf returns a domain's MX records among those of a zone.
+func mxOf(domain string, records []dnsprovider.Record) (all []*net.MX) {
+	for _, r := range records {
+		if r.Name == domain && r.Type == "MX" {
+			number, host, _ := strings.Cut(r.Value, " ")
+			preference, _ := strconv.ParseUint(number, 10, 16) // a malformed record counts as preferred
+			all = append(all, &net.MX{Host: host, Pref: uint16(preference)})
+		}
+	}
+	return all
+}
+
+// mxHosts returns the hosts of MX records, and those with the lowest preference number.
+func mxHosts(records []*net.MX) (all, preferred []string) {
+	for _, mx := range records {
+		all = append(all, hostName(mx.Host))
+		if !slices.ContainsFunc(records, func(other *net.MX) bool { return other.Pref < mx.Pref }) {
+			preferred = append(preferred, hostName(mx.Host))
+		}
+	}
+	return all, preferred
 }
 
 func hostName(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
@@ -123,9 +147,10 @@ func addressesOf(ctx context.Context, d Lookups, host string) []netip.Addr {
 
 // knownMX is the last answer about a domain's MX records.
 type knownMX struct {
-	hosts    []string
-	answered bool
-	asked    time.Time
+	hosts     []string
+	preferred []string
+	answered  bool
+	asked     time.Time
 }
 
 // mxCache holds the MX hosts of the hosted domains. Each survey updates it, so that a node serves the
@@ -152,10 +177,9 @@ func (c *mxCache) lookUp(ctx context.Context, d Lookups, domain string) (knownMX
 	if err == nil || IsNotFound(err) {
 		known, err = knownMX{answered: true}, nil
 	}
-	for _, mx := range found {
-		if mx.Host != "." { // a null MX gets no mail that could be stopped
-			known.hosts = append(known.hosts, hostName(mx.Host))
-		}
+	if len(found) > 0 {
+		isNull := func(mx *net.MX) bool { return mx.Host == "." } // it gets no mail that could be stopped
+		known.hosts, known.preferred = mxHosts(slices.DeleteFunc(slices.Clone(found), isNull))
 	}
 	known.asked = time.Now()
 

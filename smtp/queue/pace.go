@@ -30,7 +30,7 @@ const (
 
 var (
 	throttling = lazyregexp.New(`(?i)^432 |throttl|\brate(\b|limit)|concurrent|too (fast|many (\w+ )?(conn|sess|mess|mail|req))|` +
-		`^421 4\.(7\.0|4\.5) |^4\d\d 4\.7\.(28|500) `)
+		`too much mail|maximum number of (\w+ )?connections|^421 4\.(7\.0|4\.5) |^4\d\d 4\.7\.(28|500) `)
 	// aboutOneMessage matches the replies of greylisting, and those about a mailbox.
 	aboutOneMessage = lazyregexp.New(`(?i)^4\d\d 4\.2\.|gr[ae]y-?list`)
 	quotedAddress   = lazyregexp.New(`\S+@\S+`)

@@ -130,3 +130,26 @@ func TestSendersTakeTurns(t *testing.T) {
 		})
 	}
 }
+
+func TestMeaningOfARelaysReply(t *testing.T) {
+	r := &route{relay: &storage.QueueRoute{}}
+	for _, c := range []struct {
+		code          int
+		status, text  string
+		account, slow bool
+	}{
+		{550, "5.7.1", "Your account has been suspended", true, false},
+		{502, "5.7.0", "Please authenticate first", true, false},
+		{502, "5.7.0", "Your SMTP account is not yet activated", true, false},
+		{550, "5.4.6", "Unusual sending activity detected", true, false},
+		{550, "5.2.1", "The recipient's account has been suspended", false, false},
+		{450, "4.7.1", "Error: too much mail from 192.0.2.1", false, true},
+		{451, "4.7.652", "The server has exceeded the maximum number of connections", false, true},
+		{450, "4.2.1", "This user gets too much mail", false, false},
+	} {
+		response := localReply(c.code, c.status, "%s", c.text)
+		if account, slow := response.blamesRoute(), r.throttles(response); account != c.account || slow != c.slow {
+			t.Errorf("%s: blames the account %t, slows down %t; want %t, %t", response, account, slow, c.account, c.slow)
+		}
+	}
+}

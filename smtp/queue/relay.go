@@ -68,13 +68,14 @@ var relayDenied = lazyregexp.New(`(?i)` + noRelaying)
 var accountTrouble = lazyregexp.New(`(?i)` + noRelaying +
 	// It has not logged in, or is not recognized.
 	`|^53[0458] |^5\d\d 5\.7\.(8|57|64|139) |authentication (is )?required|not authenticated|invalid credentials|` +
-	`client host rejected: access denied|not authorized to perform|` +
+	`client host rejected: access denied|not authorized to perform|authenticate first|` +
 	// It has used up a quota, or the mailbox that keeps its sent mail is full.
 	`^5\d\d 5\.(1\.90|7\.23[236]) |Submission(\.Exception:)?(QuotaExceeded|MapiExceptionShutoffQuota)|` +
 	`(daily|hourly|monthly) ([a-z]+ ){0,3}(quota|limit)|(sending|relay) (quota|limit)|credits exceeded|` +
 	`exceeded .{0,40}(mails|messages|failures) per (hour|day|month)|` +
 	// It is suspended.
 	`^550 5\.2\.25[1-5] |^5\d\d 5\.7\.(50[123]|705|708|750) |OutboundSpamException|InvalidLicense|` +
+	`your (\w+ )?account (is|was|has been) (\w+ )?(suspended|disabled|not (yet )?activated)|unusual sending activity|` +
 	`sending (is )?(paused|suspended|disabled)|bad outbound sender`)
 
 // blamesRoute reports whether a relay's reply is about the route's account, not about the message.
