@@ -69,14 +69,14 @@ func (p publication) nodeNames() []string {
 // otherMX returns the MX hosts that are not nodes.
 func (p publication) otherMX() []string { return without(p.today.mx, cluster.HostNames(p.Hosts)) }
 
-// mxIsElsewhere reports whether the domain has MX hosts, and the nodes are at most a stranger's backup.
+// mxIsElsewhere reports whether the domain has MX hosts, and none is a node, or a stranger is preferred.
 func (p publication) mxIsElsewhere() bool {
 	return len(p.today.mx) > 0 && len(p.otherMX()) == len(p.today.mx) || p.mailIsElsewhere()
 }
 
-// mailIsElsewhere reports whether no preferred MX host is known to pass mail on to the nodes.
+// mailIsElsewhere reports whether a preferred MX host is not known to pass mail on to the nodes.
 func (p publication) mailIsElsewhere() bool {
-	return len(p.today.preferredMX) > 0 && len(without(p.today.preferredMX, p.strangeMX)) == 0
+	return len(without(p.today.preferredMX, p.strangeMX)) < len(p.today.preferredMX)
 }
 
 // isMoving reports whether the domain has users on another server.

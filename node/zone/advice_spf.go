@@ -123,7 +123,7 @@ func (p publication) lackingTerms(have []string) []string {
 func (p publication) oldServerTerms(ctx context.Context, d Lookups, present string) []string {
 	terms := p.sharedTerms(ctx, d, present)
 	lengths, byMX := p.mxTerm(present)
-	if !byMX || !p.mxIsElsewhere() {
+	if !byMX || !p.mxIsElsewhere() || !p.isMoving() {
 		return terms
 	}
 

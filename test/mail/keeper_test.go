@@ -120,8 +120,10 @@ func TestHeldJunkAfterADeparture(t *testing.T) {
 	o.Command("", "forward", "add", "ann@"+domain, "private@far.example")
 	o.junk("order", "Hello.", "ann")
 	o.Command("", "account", "offboard", "ann@"+domain, "bob@"+domain)
-	if out, err := o.Try("", "spam", "held", "release", heldMail(o.Node)[0].ID.String()); err == nil {
-		t.Errorf("a release to the leaver's private address gave %s, want a refusal", out)
+	o.Command("", "spam", "held", "release", heldMail(o.Node)[0].ID.String())
+	o.awaitFolder("bob", "order", "INBOX")
+	if n := o.sentOn("private@far.example", "Subject: order"); n > 0 {
+		t.Errorf("the leaver's private address has %d copies, want none", n)
 	}
 
 	o.Command("", "alias", "add", "info@"+domain, "bob@"+domain, "info@far.example")

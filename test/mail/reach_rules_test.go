@@ -151,13 +151,14 @@ func (j *letterJudge) checkFailure(end reachEnd) {
 	ends := j.endsLike(end)
 	owners := j.ownersPlaces(ends...)
 	ofMember := slices.ContainsFunc(ends, func(e reachEnd) bool { return e.kind == endsOutside && e.path.last(groupEntry) >= 0 })
-	ownerHasIt := j.count(sighting.hasText, owners...) > 0 && slices.ContainsFunc(owners, j.hasNotice)
+	ownerHasIt := j.count(sighting.hasText, owners...) > 0 && j.count(sighting.isReport, owners...) > 0
 
 	switch {
 	case j.senderWasTold():
 	case j.letter.proof == loggedIn && j.readsNowhere(j.letter.sender):
 	case ofMember && slices.ContainsFunc(ends, func(e reachEnd) bool {
-		return slices.ContainsFunc(e.path, func(g *reachEntry) bool { return g.kind == groupEntry && j.readsNowhere(g.owner) })
+		group := e.path.last(groupEntry)
+		return group >= 0 && j.readsNowhere(e.path[group].owner)
 	}):
 	case ofMember && (ownerHasIt || j.count(sighting.isReport, owners...) > 0):
 	case j.letter.proven() && !ofMember:

@@ -25,10 +25,16 @@ func TestMailReachesPeople(t *testing.T) {
 	}
 
 	w := newReachWorld(t)
-	w.each(cases, w.setUp)
-	w.each(cases, w.askPreview)
-	w.each(cases, w.trySendingAs)
-	w.each(cases, w.sendLetters)
+	for some := range slices.Chunk(cases, 50) { // whose queue empties within the harness's patience
+		for _, c := range some { // concurrent changes would only make each other start again
+			w.each([]*reachCase{c}, w.setUp)
+		}
+		w.each(some, w.askPreview)
+		w.each(some, w.trySendingAs)
+		w.each(some, w.sendLetters)
+		w.drain()
+		t.Log("sent the letters up to seed", some[len(some)-1].seed)
+	}
 	w.settle(cases, false)
 
 	rescuing := matching(cases, func(c *reachCase) bool { return len(c.toRescue()) > 0 })

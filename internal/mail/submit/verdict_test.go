@@ -8,7 +8,7 @@ import (
 	"trivet/storage"
 )
 
-func TestFullHoldStopsNoWantedMail(t *testing.T) {
+func TestFullHoldStopsNobodyElsesMail(t *testing.T) {
 	f := newFixture(t)
 	f.Must(f.SetForward(t.Context(), storage.Forward{Address: f.ann.Address, Targets: []string{"ann@far.example"}}))
 	junkForAnn := func(forBob spam.Action) arrival {
@@ -22,13 +22,16 @@ func TestFullHoldStopsNoWantedMail(t *testing.T) {
 	f.receive(junkForAnn(spam.Junk))
 	f.Exec("UPDATE held_copy SET size = ?", held.MaxBytes)
 
-	if err := f.try(junkForAnn(spam.Junk)); err == nil {
-		t.Error("junk for both was accepted, want a refusal")
+	alone := junkForAnn(spam.Junk)
+	alone.to = "ann"
+	if err := f.try(alone); err == nil {
+		t.Error("junk for ann alone was accepted, want a refusal")
 	}
+	f.receive(junkForAnn(spam.Junk))
 	f.receive(junkForAnn(spam.Accept))
 
-	f.want("bob:INBOX bob:Junk")
-	if got, err := f.HeldCopies(t.Context(), held.Filter{}); len(got) != 2 {
-		t.Errorf("got %+v, %v; want two held copies", got, err)
+	f.want("bob:INBOX bob:Junk bob:Junk")
+	if got, err := f.HeldCopies(t.Context(), held.Filter{}); len(got) != 3 {
+		t.Errorf("got %+v, %v; want three held copies", got, err)
 	}
 }

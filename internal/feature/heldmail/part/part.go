@@ -72,15 +72,15 @@ func (h heldMail) list(ctx context.Context, in Search) ([]held.Copy, error) {
 }
 
 func (h heldMail) release(ctx context.Context, in Selection) ([]held.Copy, error) {
-	return h.change(ctx, in, func(c held.Copy) error { return h.sendOn(ctx, c) })
+	return h.change(ctx, in, func(c *held.Copy) error { return h.sendOn(ctx, c) })
 }
 
 func (h heldMail) remove(ctx context.Context, in Selection) ([]held.Copy, error) {
-	return h.change(ctx, in, func(c held.Copy) error { return h.store.RemoveHeld(ctx, c.ID) })
+	return h.change(ctx, in, func(c *held.Copy) error { return h.store.RemoveHeld(ctx, c.ID) })
 }
 
 // change finds all selected copies, and then calls do for each until one fails.
-func (h heldMail) change(ctx context.Context, in Selection, do func(held.Copy) error) (all []held.Copy, _ error) {
+func (h heldMail) change(ctx context.Context, in Selection, do func(*held.Copy) error) (all []held.Copy, _ error) {
 	for _, text := range in.IDs {
 		id, err := strconv.ParseInt(text, 10, 64)
 		if err != nil || id < 1 {
@@ -97,8 +97,8 @@ func (h heldMail) change(ctx context.Context, in Selection, do func(held.Copy) e
 		all = append(all, found...)
 	}
 
-	for _, c := range all {
-		if err := do(c); err != nil {
+	for i := range all {
+		if err := do(&all[i]); err != nil {
 			return nil, err
 		}
 	}

@@ -12,7 +12,6 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
-	"trivet/internal/feature/reach"
 	"trivet/internal/mail/held"
 	"trivet/internal/mail/route"
 	"trivet/storage"
@@ -53,13 +52,12 @@ func (h heldMail) each(ctx context.Context, condition string, do func(context.Co
 // findReader gives a copy to its keeper, who sees it in Junk unless its address has led to a mailbox in use.
 // Nobody sees what was held for an address that is gone, or for an earlier holder.
 func (h heldMail) findReader(ctx context.Context, c held.Copy) error {
-	to, resolveErr := reach.Resolve(ctx, h.store, c.For)
-	since, sinceErr := h.store.People.HeldSince(ctx, to.Route.Find(c.For).Account, c.For)
+	to, resolveErr := h.resolve(ctx, c)
 	keepers, err := h.store.Keepers(ctx, c.For, 0)
-	if err := cmp.Or(resolveErr, sinceErr, err); err != nil {
+	if err := cmp.Or(resolveErr, err); err != nil {
 		return err
 	}
-	if !to.Known() || c.ID < since || len(keepers) == 0 {
+	if !to.Known() || len(keepers) == 0 {
 		return h.store.ReadHeld(ctx, held.Reading{ID: c.ID, Account: held.Nobody})
 	}
 
@@ -70,40 +68,6 @@ func (h heldMail) findReader(ctx context.Context, c held.Copy) error {
 		return err
 	}
 	return h.store.ReadHeld(ctx, r)
-}
-
-// sendRescued ends the hold of a copy that its reader has, even if it no longer goes anywhere.
-func (h heldMail) sendRescued(ctx context.Context, c held.Copy) error {
-	err := h.sendOn(ctx, c)
-	if errors.Is(err, errNoTarget) {
-		return h.store.RemoveHeld(ctx, c.ID)
-	}
-	return err
-}
-
-var errNoTarget = errors.New("the address no longer leads to its recipients")
-
-// sendOn releases a copy to those of its recipients to whom the address still leads, or else to
-// today's. A former target may be a thief's or a leaver's.
-func (h heldMail) sendOn(ctx context.Context, c held.Copy) error {
-	to, err := reach.Resolve(ctx, h.store, c.For)
-	if err != nil {
-		return err
-	}
-
-	forwarders := to.Route.Forwarders()
-	c.Recipients = slices.DeleteFunc(c.Recipients, func(address string) bool { return forwarders[address] == nil })
-	if len(c.Recipients) == 0 {
-		c.Recipients = slices.DeleteFunc(slices.Clone(to.Remote), func(address string) bool {
-			return !slices.Contains(forwarders[address], c.For)
-		})
-	}
-
-	if len(c.Recipients) == 0 && !c.Virus { // the store refuses a virus
-		return &storage.Error{Op: fmt.Sprintf("release the message %d for %s", c.ID, c.For), Kind: storage.KindInvalid,
-			Err: errNoTarget, Hint: "give the address a remote target again, or use 'trivet spam held remove'"}
-	}
-	return h.store.ReleaseHeld(ctx, c, to.Route)
 }
 
 // selectExcess finds the oldest shown copies in each Junk folder, as far as they exceed the share ?2 of the quota,
