@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"trivet/internal/feature"
 	"trivet/internal/mail/route"
 	"trivet/storage"
 	"trivet/storage/directory"
@@ -39,7 +38,7 @@ func Before(ctx context.Context, s *storage.Store, subject string) (Snapshot, er
 func affected(ctx context.Context, s *storage.Store, shares Shares, subject string) ([]string, error) {
 	address, err := directory.Canonical(subject)
 	if err != nil {
-		others, othersErr := feature.Query(ctx, s, `SELECT address FROM account WHERE NOT service
+		others, othersErr := engine.List(ctx, engineOf(s), `SELECT address FROM account WHERE NOT service
 			UNION ALL SELECT '*@' || name FROM domain`, engine.FirstText)
 		links, err := Links(ctx, s)
 		return Names(links, others...), cmp.Or(othersErr, err)

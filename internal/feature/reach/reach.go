@@ -11,9 +11,9 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/base/textutil"
-	"trivet/internal/feature"
 	"trivet/internal/mail/route"
 	"trivet/storage"
+	"trivet/storage/engine"
 )
 
 // Link is one stored target of an alias, a group, an account's forward or a domain's catch-all.
@@ -41,8 +41,10 @@ const (
 		AND target NOT IN (SELECT address FROM mail_group) AND ` + inDomain
 )
 
+func engineOf(s *storage.Store) *engine.Engine { return s.Core.(*engine.Engine) }
+
 func findLinks(ctx context.Context, s *storage.Store, condition string, args ...any) ([]Link, error) {
-	return feature.Query(ctx, s, selectLinks+condition, func(st *sqlite.Stmt) Link {
+	return engine.List(ctx, engineOf(s), selectLinks+condition, func(st *sqlite.Stmt) Link {
 		return Link{route.Kind(st.ColumnText(0)), st.ColumnText(1), st.ColumnText(2)}
 	}, args...)
 }

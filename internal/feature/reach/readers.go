@@ -7,7 +7,6 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/feature"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"
@@ -18,7 +17,7 @@ type Shares map[string][]string
 
 // ReadShares returns those of all accounts.
 func ReadShares(ctx context.Context, s *storage.Store) (Shares, error) {
-	rows, err := feature.Query(ctx, s, `SELECT a.address, identifier FROM acl
+	rows, err := engine.List(ctx, engineOf(s), `SELECT a.address, identifier FROM acl
 		CROSS JOIN mailbox m ON m.id = mailbox_id CROSS JOIN account a ON a.id = m.account_id
 		WHERE m.name = ? AND instr(rights, ?)
 		AND (identifier = ? OR EXISTS (SELECT 1 FROM account WHERE address = identifier AND NOT disabled)) ORDER BY 1, 2`,
@@ -52,7 +51,7 @@ func (shares Shares) Readers(to storage.Recipient) []string {
 
 // Unread returns the addresses that accept mail which nobody can read.
 func Unread(ctx context.Context, s *storage.Store) (unread []string, _ error) {
-	disabled, disabledErr := feature.Query(ctx, s, "SELECT address FROM account WHERE disabled", engine.FirstText)
+	disabled, disabledErr := engine.List(ctx, engineOf(s), "SELECT address FROM account WHERE disabled", engine.FirstText)
 	links, linksErr := LinksTo(ctx, s, disabled...)
 	shares, err := ReadShares(ctx, s)
 	if err := cmp.Or(disabledErr, linksErr, err); err != nil {

@@ -8,6 +8,9 @@ import (
 	"trivet/storage/message"
 )
 
+// leavingSuffix ends the key of the part of a copy that was split off for other servers.
+const leavingSuffix = " elsewhere"
+
 // passOn completes the copies that one forward, alias, redirect or group sends. Mailboxes here get the
 // header as it is. If other servers would refuse that, they get a copy of their own.
 func (r *router) passOn(ctx context.Context, copies ...messageCopy) (all []messageCopy, _ error) {
@@ -23,7 +26,7 @@ func (r *router) passOn(ctx context.Context, copies ...messageCopy) (all []messa
 			c.external = nil
 			all = append(all, c)
 
-			leaving.key += " elsewhere"
+			leaving.key += leavingSuffix
 			leaving.accounts = nil
 			leaving.missing = nil
 		}
