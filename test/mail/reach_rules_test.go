@@ -156,16 +156,26 @@ func (j *letterJudge) checkFailure(end reachEnd) {
 	switch {
 	case j.senderWasTold():
 	case j.letter.proof == loggedIn && j.readsNowhere(j.letter.sender):
-	case ofMember && slices.ContainsFunc(ends, func(e reachEnd) bool {
-		group := e.path.last(groupEntry)
-		return group >= 0 && j.readsNowhere(e.path[group].owner)
-	}):
+	case ofMember && slices.ContainsFunc(ends, func(e reachEnd) bool { return j.readsNowhere(e.groupOwner()) }):
 	case ofMember && (ownerHasIt || j.count(sighting.isReport, owners...) > 0):
 	case j.letter.proven() && !ofMember:
 		j.fail(ruleReached, "the copy for %s failed; want a report to the sender", end.address)
 	case !ownerHasIt:
 		j.fail(ruleReached, "the copy for %s failed; want a notice and the message at one of %s", end.address, owners)
 	}
+}
+
+// groupOwner returns the owner of the group that has sent the copy, or "". Of nested groups that is the outermost.
+func (e reachEnd) groupOwner() (owner string) {
+	for _, entry := range slices.Backward(e.path[:e.path.last(groupEntry)+1]) {
+		if entry.kind == accountEntry {
+			break
+		}
+		if entry.kind == groupEntry {
+			owner = entry.owner
+		}
+	}
+	return owner
 }
 
 // readsNowhere reports whether all of a person's own mail goes to addresses that fail after Postfix's 250.
@@ -180,6 +190,9 @@ func (j *letterJudge) checkHeld(end reachEnd) {
 	ends := j.endsLike(end)
 	for _, e := range ends {
 		last := len(e.path) - 1
+		if account := e.path.last(accountEntry); account > e.path.last(groupEntry) { // it answers for the aliases behind it
+			last = account
+		}
 		behind := slices.Concat(j.ends(j.letter, e.path[:last], e.path[last].address), j.ends(j.letter, nil, e.path[last].address))
 		if slices.ContainsFunc(behind, func(e reachEnd) bool { return e.isMailbox() || refusedForwarder(e) != nil }) {
 			return
@@ -289,7 +302,11 @@ func (j *letterJudge) checkPreview(p reachPreview) {
 
 	var delivered []string
 	for _, s := range matching(j.sightingsOf(j.letter.name), sighting.isCopy) {
-		delivered = append(delivered, s.place)
+		// A keeper has a copy only because another server has failed.
+		isKept := slices.Contains(j.keepers(), s.place) && s.folder != "" && j.count(sighting.isReport, s.place) > 0
+		if !isKept || slices.Contains(p.Mailboxes, s.place) {
+			delivered = append(delivered, s.place)
+		}
 	}
 	for _, end := range j.accepted {
 		if undeliverable(end.address) {
