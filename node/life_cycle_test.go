@@ -320,6 +320,9 @@ func (l *lifeCycle) addViewed() {
 func TestEveryFeatureInTheView(t *testing.T) {
 	l := newLifeCycle(t)
 	l.addViewed()
+	bob, err := l.node.Store.AccountByAddress(t.Context(), "bob@example.org")
+	l.must(err, l.node.Store.SetRules(t.Context(), bob.ID, []rule.Rule{{If: rule.Condition{Test: rule.Over, Size: 1},
+		Then: []rule.Action{{Do: rule.Forward, Value: "sales@example.org"}}}}))
 	entries := l.entries()
 
 	l.each(func(d feature.Data) {

@@ -246,6 +246,38 @@ func reach(e *entry, members bool) []*entry {
 	return all
 }
 
+// copyOfGroup returns who gets a group's copy, and the groups behind members' forwards, which send their own.
+func copyOfGroup(group *entry) (all, forwarded []*entry) {
+	all = []*entry{group}
+	for _, forwards := range []bool{false, true} {
+		for i := 0; i < len(all); i++ {
+			for _, target := range all[i].targets {
+				switch {
+				case slices.Contains(all, target), all[i].account != 0 && !forwards:
+				case forwards && target.group:
+					forwarded = append(forwarded, target)
+				default:
+					all = append(all, target)
+				}
+			}
+		}
+	}
+	return all, forwarded
+}
+
+// withForwardedGroups adds the groups behind the forwards of the members of the groups among some entries.
+func withForwardedGroups(all []*entry) []*entry {
+	for i := 0; i < len(all); i++ {
+		_, forwarded := copyOfGroup(all[i])
+		for _, group := range forwarded {
+			if all[i].group && !slices.Contains(all, group) {
+				all = append(all, group)
+			}
+		}
+	}
+	return all
+}
+
 func delivers(e *entry) bool {
 	return slices.ContainsFunc(reach(e, true), func(e *entry) bool { return e.keeps || e.domain == elsewhere })
 }
@@ -296,7 +328,7 @@ type outcome struct {
 func (o *outcome) deliver(written map[*entry][]string) {
 	direct := map[*entry][]string{}
 	for first, details := range written {
-		for _, e := range reach(first, false) {
+		for _, e := range withForwardedGroups(reach(first, false)) {
 			direct[e] = append(direct[e], details...)
 		}
 	}
@@ -305,7 +337,8 @@ func (o *outcome) deliver(written map[*entry][]string) {
 			o.arrive(e, details, false)
 			continue
 		}
-		for _, member := range reach(e, true) {
+		members, _ := copyOfGroup(e)
+		for _, member := range members {
 			o.arrive(member, details, true)
 		}
 	}
