@@ -194,7 +194,7 @@ func (j *letterJudge) checkHeld(end reachEnd) {
 			last = account
 		}
 		behind := slices.Concat(j.ends(j.letter, e.path[:last], e.path[last].address), j.ends(j.letter, nil, e.path[last].address))
-		if slices.ContainsFunc(behind, func(e reachEnd) bool { return e.isMailbox() || refusedForwarder(e) != nil }) {
+		if slices.ContainsFunc(behind, func(e reachEnd) bool { return e.isMailbox() || refusedForwarder(e) != nil || j.isClosedLoop(e) }) {
 			return
 		}
 	}
@@ -211,6 +211,11 @@ func (j *letterJudge) checkHeld(end reachEnd) {
 	case !slices.ContainsFunc(owners, j.hasNotice):
 		j.fail(ruleReached, "%s holds it back; want a notice for %s", holder.address, holder.owner)
 	}
+}
+
+// isClosedLoop reports whether a path ends among forwards that reach nobody, whose accounts keep the letter.
+func (j *letterJudge) isClosedLoop(end reachEnd) bool {
+	return end.kind == endsInLoop && !slices.ContainsFunc(j.ends(j.letter, nil, end.address), reachEnd.isDestination)
 }
 
 // keepers returns the places that may have a copy because it failed or was held.
