@@ -55,7 +55,7 @@ func (h heldMail) sendOn(ctx context.Context, c *held.Copy) error {
 		return err
 	case len(c.Recipients) > 0, c.Virus: // the store refuses a virus
 		return h.store.ReleaseHeld(ctx, *c, to.Route)
-	case c.Spare || !to.Known() || len(to.Groups) > 0:
+	case c.Spare || len(to.Accounts) == 0 || len(to.Groups) > 0:
 		return control.Invalid(fmt.Sprint("release the held message ", c.ID),
 			"%s no longer leads to its recipients; add one again, or use 'trivet spam held remove'", c.For)
 	}
