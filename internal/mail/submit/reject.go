@@ -8,12 +8,16 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/sieve"
 	"trivet/storage"
 	"trivet/storage/message"
 )
+
+// failedAuthentication matches Authentication-Results that show a forged sender.
+var failedAuthentication = lazyregexp.New(`\b(spf=(soft)?|dmarc=)fail\b`)
 
 // Reject sends a bounce (RFC 3464) which says that r.Sender has rejected the delivered message with
 // the given header. It ignores r.To and r.Message. Like an automatic reply, the bounce never goes to
@@ -37,9 +41,10 @@ func (s *Service) Reject(ctx context.Context, r Request, header []byte, reason s
 }
 
 // mayBounce reports whether a rejected message may be returned to the sender to: not to the null
-// sender, a program, a mailing list or a forged address.
+// sender, a program, a mailing list or a forged address, even if only an earlier server says so.
 func mayBounce(to envelope.Path, s standing, header []byte) bool {
-	return !to.IsNull() && s != forgedSender && !isAutomatedSender(to.Local) && !summarize(header).automatic
+	return !to.IsNull() && s != forgedSender && !isAutomatedSender(to.Local) && !summarize(header).automatic &&
+		!slices.ContainsFunc(message.AllHeaders(header, "Authentication-Results"), failedAuthentication.MatchString)
 }
 
 // rejectedRecipient is a recipient that has rejected a message.
