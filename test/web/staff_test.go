@@ -115,7 +115,7 @@ func TestSettingsFileRevokesSingleFolder(t *testing.T) {
 	t.Parallel()
 	n := harness.NewOffice(t, staff("info"), staff("ann"))
 	n.IMAP(staff("info"), password, "SETACL Sent ann@a.example lr")
-	n.Has(n.IMAP(staff("ann"), password, `LIST "" "Other Users/*"`), `\Sent`)
+	n.Has(n.IMAP(staff("ann"), password, `LIST "" "Other Users/*"`), "info@a.example/Sent", `!\Sent`)
 	n.Has(n.IMAP(staff("ann"), password, `LIST (SPECIAL-USE) "" *`), `\Sent`, "!Other Users")
 
 	file := filepath.Join(t.TempDir(), "settings.toml")
