@@ -44,7 +44,7 @@ func (s *Service) configure(ctx context.Context, in Setup) (*description, error)
 	return s.describe(ctx, site, warnings...), nil
 }
 
-// shortRule is what --proxy and --allow can say.
+// shortRule holds the part of a rule that --proxy and --allow set.
 type shortRule struct{ Proxy, Allow []string }
 
 func parseShortRule(text string) (_ shortRule, ok bool) {

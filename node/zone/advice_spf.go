@@ -22,7 +22,7 @@ const maxSPFLookups = 10
 // soleSPF is the record of a domain that has no server but the nodes.
 const soleSPF = "v=spf1 mx -all"
 
-// spfAdvice is what becomes of a domain's SPF record.
+// spfAdvice describes how a domain's SPF record should change.
 type spfAdvice struct {
 	oldServer []string   // the terms that the old server needs
 	lacking   []string   // the terms that the present record gains

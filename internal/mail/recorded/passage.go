@@ -10,7 +10,7 @@ import (
 	"trivet/storage/queue"
 )
 
-// Gateways is what an SMTP server asks about the gateways, and tells of them.
+// Gateways answers an SMTP server's questions about the gateways, and takes its reports.
 type Gateways interface {
 	// List returns all gateways.
 	List(ctx context.Context) ([]queue.Gateway, error)
