@@ -32,6 +32,8 @@ type ConnectionsConfig struct {
 	InContact func() bool
 	// MaxIsolation is how long credentials are trusted while InContact is false. 0 means forever.
 	MaxIsolation time.Duration
+	// Halted, if not nil, reports that this node must serve nobody, whatever MaxIsolation says.
+	Halted func() bool
 }
 
 // Connections knows the open connections of a node, and ends those whose credential or right was
@@ -157,7 +159,7 @@ func (c *Connections) end(conn *Connection, cause error) bool {
 
 // Available fails with [ErrUnavailable] while this node may have missed revocations for too long.
 func (c *Connections) Available() error {
-	if c != nil && c.cutOff.Load() {
+	if c != nil && (c.cutOff.Load() || c.cfg.Halted != nil && c.cfg.Halted()) {
 		return errCutOff
 	}
 	return nil
@@ -175,7 +177,7 @@ func (c *Connections) Run(ctx context.Context) {
 		case <-c.cfg.Store.Revocations.Changed():
 		case <-tick.C:
 			c.checkContact()
-			now, cutOff := c.cfg.Now(), c.cutOff.Load()
+			now, cutOff := c.cfg.Now(), c.Available() != nil
 			c.checkWhere(ctx, func(conn *Connection) bool {
 				return cutOff || conn.due.Load() || conn.who.proof.expired(now)
 			})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -186,4 +187,18 @@ func answers(reply, message *dns.Msg) bool {
 	}
 	asked, echoed := message.Question[0], reply.Question[0]
 	return echoed.Qtype == asked.Qtype && echoed.Qclass == asked.Qclass && strings.EqualFold(echoed.Name, asked.Name)
+}
+
+// Down returns the addresses of the servers if all of them are down, and otherwise nil. It sends no query.
+func (r *Resolver) Down() []string {
+	if slices.ContainsFunc(r.servers, (*server).up) {
+		return nil
+	}
+	return r.cfg.Servers
+}
+
+func (s *server) up() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.probes == 0
 }

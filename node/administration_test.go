@@ -34,6 +34,7 @@ var onlyCommands = map[string]string{
 	"level.set":          "the same, and saving a script",
 	"spam.kept.show":     "the list of held messages",
 	"cluster.skip":       "for the day on which no page can change anything",
+	"cluster.trust":      "nobody can log in without a leader",
 	"disk.reserve.show":  "for commands that write files beside the node",
 	"fetch.add":          "the owner has a page for it",
 	"fetch.list":         "the same",

@@ -36,7 +36,7 @@ import (
 // withoutCase has the changes that testdata/changes.txt omits, by reason.
 var withoutCase = map[string]string{
 	"it acts on the node, its connections or the Raft configuration": `alert.test clock.confirm cluster.listen
-		cluster.remove cluster.skip cluster.transfer connection.end encryption.rotate errand.stop verify.begin`,
+		cluster.remove cluster.skip cluster.transfer cluster.trust connection.end encryption.rotate errand.stop verify.begin`,
 	"it starts work, or records its result, and edits no setting": `account.erase activate archive.search backup.claim
 		backup.drill backup.note backup.order backup.report backup.tokens calendar.pull calendar.refresh
 		certificate.obtain database.convert database.retry erasure.scrub fetch.run move.begin schedule.run spam.digest

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"slices"
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
@@ -95,23 +94,15 @@ func (n *Node) addFeatures() {
 	n.Gate.Declared = append(n.Gate.Declared, gate.Hold{List: n.heldJobs})
 }
 
-// heldJobs lists the background jobs that the gate holds. A node that does not serve has none.
-func (n *Node) heldJobs(context.Context) (all []gate.Waiting, _ error) {
-	jobs := n.startedJobs.Load()
-	if jobs == nil {
+// heldJobs has one line for the background jobs that the gate holds. A node that does not serve has none.
+func (n *Node) heldJobs(context.Context) ([]gate.Waiting, error) {
+	switch err := n.Gate.Check(work.Destructive); { // whatever holds other jobs holds these too
+	case err == nil || !n.jobsStarted.Load():
 		return nil, nil
+	case errors.Is(err, gate.ErrClock):
+		return []gate.Waiting{{What: "delete expired data", Reason: gate.Manual, Why: "the clock is in doubt", Fix: "trivet clock show"}}, nil
 	}
-
-	expiry := work.Job{Name: "delete expired data", Effect: work.Destructive}
-	for _, j := range append(slices.Clip(*jobs), expiry) {
-		switch err := n.Gate.Check(j.Effect); {
-		case errors.Is(err, gate.ErrClock):
-			all = append(all, gate.Waiting{What: j.Name, Reason: gate.Manual, Why: "the clock is in doubt", Fix: "trivet clock show"})
-		case err != nil:
-			all = append(all, gate.UntilActivated("%s", j.Name))
-		}
-	}
-	return all, nil
+	return []gate.Waiting{gate.UntilActivated("automatic work, such as backups, certificates, fetching and expiry")}, nil
 }
 
 func (n *Node) httpHandlers() map[string]http.Handler {

@@ -13,7 +13,6 @@ import (
 
 	"trivet/auth"
 	"trivet/imap"
-	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/internal/feature/encryption"
 	"trivet/internal/feature/founding"
@@ -69,9 +68,9 @@ type Node struct {
 	parts
 	servers
 	features    []feature.Part
-	startedJobs atomic.Pointer[[]work.Job] // the background jobs; nil before Serve
-	unlock      func()                     // unlocks the data directory
-	resumed     bool                       // the listeners were inherited, so clients may be waiting
+	jobsStarted atomic.Bool // by Serve
+	unlock      func()      // unlocks the data directory
+	resumed     bool        // the listeners were inherited, so clients may be waiting
 }
 
 // parts holds the components from the subpackages, in dependency order.
@@ -248,7 +247,7 @@ func assemble(o Options, open config.Listeners) (n *Node, err error) {
 func (n *Node) makeParts() {
 	r := n.Replica
 	n.connections = auth.NewConnections(auth.ConnectionsConfig{Store: r.Store, Logger: r.Log,
-		Now: r.Now, MaxIsolation: time.Duration(r.Settings.MaxIsolation),
+		Now: r.Now, MaxIsolation: time.Duration(r.Settings.MaxIsolation), Halted: n.halted,
 		InContact: func() bool { return r.Raft.InContact() }}) // the log is not open yet
 	n.translateSQL()
 	n.balancer = balancer.New(r.Settings.ProxyProtocol, r.Log)
@@ -334,6 +333,9 @@ func (n *Node) ready() error {
 	}
 	return nil
 }
+
+// halted reports whether this node's data must not be served, because it conflicts with the leader's.
+func (n *Node) halted() bool { return n.Raft.Diverged() != nil }
 
 // serving returns nil if clients should be sent to this node, and otherwise the reason.
 func (n *Node) serving() error { return cmp.Or(n.Raft.Serving(), n.ready()) }

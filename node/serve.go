@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -50,7 +49,7 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 
 	n.guard = auth.NewGuard(n.Store, n.guardConfig())
 	earlyJobs, lateJobs := n.backgroundJobs()
-	n.startedJobs.Store(new(slices.Concat(earlyJobs, lateJobs)))
+	n.jobsStarted.Store(true)
 	group.wait.Go(func() { n.Work(background, earlyJobs...) })
 
 	n.cluster.Gather(ctx)

@@ -35,6 +35,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		Logger:     n.Log,
 		Ready:      n.ready,
 		Serving:    n.answerCheck,
+		Halted:     n.halted,
 		Applied:    func() uint64 { return n.Raft.Status().Applied },
 		HostNames:  n.cluster.WithHostNames,
 		Single:     n.Raft.Single,

@@ -10,6 +10,7 @@ import (
 
 	"trivet/node/config"
 	"trivet/node/datadir"
+	"trivet/raft"
 )
 
 // RecoverSnapshot makes a single node safe to run after its directory was rolled back to an earlier
@@ -62,8 +63,8 @@ func recoverCopy(ctx context.Context, d datadir.Dir, s config.Settings, log *slo
 	r, err := recoverAlone(ctx, d, s)
 	switch {
 	case errors.Is(err, errNotAlone):
-		log.Warn("the data directory is a copy, which is safe only if the original did not run since",
-			"hint", adviceForMembers)
+		log.Warn("the data directory is a copy: this node votes once it has caught up, or all voters have answered")
+		return raft.MarkCopy(d.Raft())
 	case err != nil:
 		return fmt.Errorf("the data directory is a copy, and cannot be made safe: %w", err)
 	default:

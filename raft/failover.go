@@ -55,7 +55,7 @@ func (f *failover) run() {
 			}
 
 			rank := f.rankAfter(leader)
-			if rank < 0 || !f.stillLeaderless(leader, time.Duration(rank)*successionStep) || f.node.Fault() != nil {
+			if rank < 0 || f.node.copy.marked.Load() || !f.stillLeaderless(leader, time.Duration(rank)*successionStep) || f.node.Fault() != nil {
 				continue
 			}
 
@@ -98,13 +98,7 @@ func (f *failover) refused(id string) bool {
 // rankAfter returns this node's rank among the voters other than the leader, or -1 if it is not a
 // voter.
 func (f *failover) rankAfter(leader string) int {
-	var voters []string
-	for _, s := range f.node.servers() {
-		if s.Suffrage == hraft.Voter && string(s.ID) != leader {
-			voters = append(voters, string(s.ID))
-		}
-	}
-
+	voters := slices.DeleteFunc(f.node.voters(), func(id string) bool { return id == leader })
 	slices.Sort(voters)
 	return slices.Index(voters, f.node.cfg.NodeID)
 }

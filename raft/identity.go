@@ -15,7 +15,10 @@ const (
 	protocolRPC  = "h2"          // everything else, HTTP/2
 )
 
-var errNoCertificate = errors.New("a certificate of this cluster is required")
+var (
+	errNoCertificate = errors.New("a certificate of this cluster is required")
+	errForeign       = errors.New("the node belongs to another cluster")
+)
 
 // certificateID returns the node ID in a verified certificate, or "".
 func certificateID(cert *x509.Certificate) string {
@@ -91,6 +94,9 @@ func verifyServer(base *tls.Config, state tls.ConnectionState, id, protocol stri
 	}
 
 	if _, err := state.PeerCertificates[0].Verify(options); err != nil {
+		if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown && certificateID(state.PeerCertificates[0]) == id {
+			return fmt.Errorf("%w: %w", errForeign, err)
+		}
 		return err
 	}
 

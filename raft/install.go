@@ -257,6 +257,8 @@ func (s *markerStore) replace(r io.Reader, next marker) error {
 	if applied := s.machine.Applied(); applied < next.State {
 		return fmt.Errorf("%w: the snapshot should end at entry %d but ends at %d", ErrCorrupt, next.State, applied)
 	}
+
+	s.history.set(decodeHistory(next.History))
 	if err := s.write(next); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package raft
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	hraft "github.com/hashicorp/raft"
@@ -110,6 +111,8 @@ var (
 // checkLeading returns an error if this node must not send RPCs as the leader of term.
 func (n *Node) checkLeading(term uint64) error {
 	switch {
+	case n.Diverged() != nil:
+		return errDeposed
 	case n.faults.has(partDisk):
 		return errDiskHangs
 	case !n.log.running.Load() || n.leaderTerm() != term:
@@ -136,3 +139,16 @@ func (n *Node) member(id string) (hraft.Server, bool) {
 	}
 	return hraft.Server{}, false
 }
+
+// voters returns the IDs of the voters in this node's latest configuration.
+func (n *Node) voters() (ids []string) {
+	for _, s := range n.servers() {
+		if s.Suffrage == hraft.Voter {
+			ids = append(ids, string(s.ID))
+		}
+	}
+	return ids
+}
+
+// onlyVoter reports whether this node is a voter and no other node is.
+func (n *Node) onlyVoter() bool { return slices.Equal(n.voters(), []string{n.cfg.NodeID}) }

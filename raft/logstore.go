@@ -19,12 +19,13 @@ import (
 
 // The components of a node that can have a fault.
 const (
-	partApply  = "apply"
-	partState  = "state"
-	partDisk   = "disk"
-	partAppend = "append to the log"
-	partRead   = "read the log"
-	partStable = "store term and vote"
+	partApply   = "apply"
+	partState   = "state"
+	partHistory = "history"
+	partDisk    = "disk"
+	partAppend  = "append to the log"
+	partRead    = "read the log"
+	partStable  = "store term and vote"
 )
 
 // logStore is the Raft library's log and stable store. It wraps raft-wal with recovery from errors
@@ -40,6 +41,7 @@ type logStore struct {
 	logger    *slog.Logger
 	failpoint func(string) error
 	writing   stopwatch
+	times     appendTimes
 	faults    *faults
 	markers   *markerStore
 	reserve   *reserve
@@ -289,6 +291,7 @@ func (s *logStore) store(entries []*hraft.Log) error {
 		return &appendError{cause: err}
 	}
 
+	began := time.Now()
 	err := s.append(entries)
 	if errors.Is(err, wal.ErrSealed) {
 		// The segment was full and the next one could not be created. Reopening the log creates it.
@@ -305,7 +308,7 @@ func (s *logStore) store(entries []*hraft.Log) error {
 	}
 
 	s.faults.clear(partAppend)
-	s.stored(entries)
+	s.stored(entries, began)
 	return nil
 }
 
@@ -325,8 +328,8 @@ func (s *logStore) append(entries []*hraft.Log) error {
 // entryOverhead counts the bytes that the log adds to an entry: frame, index, term, time, checksum.
 const entryOverhead = 48
 
-// stored records that entries are durable.
-func (s *logStore) stored(entries []*hraft.Log) {
+// stored records that entries, whose append began at that time, are durable.
+func (s *logStore) stored(entries []*hraft.Log, began time.Time) {
 	var size int64
 	for _, e := range entries {
 		size += int64(len(e.Data)) + entryOverhead
@@ -336,6 +339,8 @@ func (s *logStore) stored(entries []*hraft.Log) {
 		}
 	}
 
+	s.times.note(began, time.Now(), size)
+	s.markers.history.note(entries)
 	s.last.Store(entries[len(entries)-1].Index)
 	s.appended.wake()
 	if s.grown.Add(size) >= s.threshold {

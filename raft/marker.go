@@ -32,11 +32,13 @@ type marker struct {
 	State              uint64 // StateMachine.Applied is at least this: the last command at or below Index
 	ConfigurationIndex uint64
 	Configuration      []byte // as the Raft library encodes it
-	Sum                uint32 // CRC-32C of this object with Sum 0
+	Sum                uint32 // CRC-32C of this object with Sum 0 and no History
+	// History reaches up to Index. It has its own checksum, because earlier releases drop it.
+	History []byte `json:",omitempty"`
 }
 
 func (m marker) sum() uint32 {
-	m.Sum = 0
+	m.Sum, m.History = 0, nil
 	raw, err := json.Marshal(m)
 	if err != nil {
 		return 0 // numbers and bytes always encode
@@ -56,6 +58,9 @@ type markerStore struct {
 	stalled func()          // called when an incoming snapshot stalls; may be nil
 	// replacing is held exclusively during a restore, and shared by all other users of the machine.
 	replacing sync.RWMutex
+
+	history historyStore
+	offered historyStore // that of the latest snapshot from another node
 
 	mu       sync.Mutex
 	current  marker    // Index 0: none
@@ -219,6 +224,11 @@ func replaceFile(path string, content []byte, failpoint func(string) error) erro
 	return syncDir(filepath.Dir(path))
 }
 
+// removeFile durably removes a file in dir, if it exists.
+func removeFile(dir, name string) error {
+	return errors.Join(os.RemoveAll(filepath.Join(dir, name)), syncDir(dir))
+}
+
 // markerSink writes the marker when it is closed. If a snapshot from another node was written to
 // it, it restores that first.
 type markerSink struct {
@@ -233,6 +243,7 @@ func (s *markerSink) ID() string { return snapshotID(s.marker.Index) }
 // Write implements raft.SnapshotSink. p is part of a snapshot from another node.
 func (s *markerSink) Write(p []byte) (int, error) {
 	if s.state == nil {
+		s.marker.History = s.store.offered.through(s.marker.Index).encode()
 		s.state = s.store.receive(s.marker)
 	}
 	return s.state.Write(p)
@@ -243,6 +254,8 @@ func (s *markerSink) Close() error {
 	if s.state != nil {
 		return s.state.finish(nil)
 	}
+
+	s.marker.History = s.store.history.through(s.marker.Index).encode()
 	return s.store.write(s.marker)
 }
 

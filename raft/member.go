@@ -67,6 +67,13 @@ type Member struct {
 	// Unreachable has the IDs of the members to which it cannot open an authenticated connection,
 	// separated by spaces.
 	Unreachable string
+	LinkFault   string // why it cannot connect to them
+
+	SlowDisk time.Duration // the least time that its recent appends took, if that is long; otherwise 0
+	Copy     bool          // see [MarkCopy]
+	Diverged bool          // see [Node.Diverged]
+	Foreign  bool          // it answers with a certificate of another cluster, as after a recovery
+	OneWay   bool          // it connects to the node that was asked, which cannot connect to it
 }
 
 func (ms *membership) serveMembers(w http.ResponseWriter, r *http.Request) {
@@ -117,6 +124,7 @@ func (ms *membership) view(ctx context.Context) []Member {
 			m.fill(latest)
 		}
 
+		ms.node.mesh.describe(&m)
 		newest = max(newest, m.Applied)
 		members = append(members, m)
 	}
@@ -140,6 +148,10 @@ func (m *Member) fill(latest receivedReport) {
 	m.Full = latest.Full
 	m.ClockSkew = latest.skew
 	m.Unreachable = latest.Unreachable
+	m.LinkFault = latest.LinkFault
+	m.SlowDisk = latest.Disk.Slow
+	m.Copy = latest.Copy
+	m.Diverged = latest.Diverged
 	m.LastContact = time.Since(latest.at)
 }
 

@@ -11,11 +11,12 @@ import (
 
 // membershipLoop maintains the cluster in the background: it promotes learners, steps down on a
 // fault, and finds members whose address has changed.
-// Only the goroutine of run uses the two times.
+// Only the goroutine of run uses the times.
 type membershipLoop struct {
 	node      *Node
 	healthyAt time.Time // when the node last had no fault
 	checkedAt time.Time // when it last checked its place in the configuration
+	yieldedAt time.Time // when it last tried to make way for a faster disk
 }
 
 const (
@@ -84,6 +85,7 @@ func (l *membershipLoop) lead(faultyFor time.Duration) {
 
 	l.node.members.poll(ctx)
 	l.node.space.update(ctx)
+	l.yieldIfSlow(ctx)
 	for _, s := range l.node.servers() {
 		if s.Suffrage != hraft.Voter && l.promotable(string(s.ID)) {
 			l.promote(ctx, s)

@@ -3,8 +3,11 @@ package raft
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http/httptrace"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,8 +26,9 @@ type mesh struct {
 
 type meshLink struct {
 	testing bool
-	broken  bool
+	fault   error // of the last test
 	tested  time.Time
+	called  time.Time // when the member last called this node while the link was broken
 }
 
 func (m *mesh) run() {
@@ -52,7 +56,7 @@ func (m *mesh) begin(id string) bool {
 	defer m.mu.Unlock()
 
 	l := m.links[id]
-	if l.testing || !l.broken && time.Since(l.tested) < meshInterval {
+	if l.testing || l.fault == nil && time.Since(l.tested) < meshInterval {
 		return false
 	}
 
@@ -67,9 +71,21 @@ func (m *mesh) test(id string) error {
 	ctx, cancel := context.WithTimeout(m.node.stop, 2*m.node.health.stallTime())
 	defer cancel()
 
+	var resolving atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		DNSStart:     func(httptrace.DNSStartInfo) { resolving.Store(true) },
+		ConnectStart: func(_, _ string) { resolving.Store(false) },
+	})
+
+	address, _ := m.node.addressOf(id)
 	_, err := m.node.rpc.unpooled().call(ctx, nodeURL(id, pathReport), nil, maxControlBody)
-	if errors.Is(err, ErrNotMember) {
+	switch late := errors.Is(err, context.DeadlineExceeded); {
+	case errors.Is(err, ErrNotMember):
 		return nil // the other node has yet to learn that this one has joined
+	case late && resolving.Load():
+		return fmt.Errorf("no answer from the DNS for %s", address)
+	case late:
+		return fmt.Errorf("no answer from %s", address)
 	}
 	return err
 }
@@ -78,22 +94,43 @@ func (m *mesh) test(id string) error {
 func (m *mesh) finish(id string, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if err != nil && !m.links[id].broken && m.node.stop.Err() == nil {
+	if err != nil && m.links[id].fault == nil && m.node.stop.Err() == nil {
 		m.node.cfg.Logger.Warn("cannot connect to another node", "node", id, "error", err)
 	}
-	m.links[id] = meshLink{broken: err != nil, tested: time.Now()}
+	m.links[id] = meshLink{fault: err, tested: time.Now(), called: m.links[id].called}
 }
 
-// unreachable returns the value of [Member.Unreachable] for this node.
-func (m *mesh) unreachable() string {
+// noteCall records a request from a member.
+func (m *mesh) noteCall(id string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if l := m.links[id]; l.fault != nil {
+		l.called = time.Now()
+		m.links[id] = l
+	}
+}
+
+// describe adds what the link to a member shows.
+func (m *mesh) describe(member *Member) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	var ids []string
+	l := m.links[member.ID]
+	member.Foreign = errors.Is(l.fault, errForeign)
+	member.OneWay = l.fault != nil && time.Since(l.called) < 2*meshInterval
+}
+
+// unreachable returns the values of [Member.Unreachable] and [Member.LinkFault] for this node.
+func (m *mesh) unreachable() (members, fault string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	var ids, faults []string
 	for _, s := range m.node.servers() {
-		if m.links[string(s.ID)].broken {
+		if err := m.links[string(s.ID)].fault; err != nil {
 			ids = append(ids, string(s.ID))
+			faults = append(faults, err.Error())
 		}
 	}
-	return strings.Join(ids, " ")
+	return strings.Join(ids, " "), strings.Join(faults, "; ")
 }

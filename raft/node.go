@@ -42,6 +42,7 @@ type Node struct {
 	peers    *peerServer
 	health   *health
 	mesh     *mesh
+	copy     *copyGuard
 
 	// Nil on a node without a Listener.
 	port      *port
@@ -59,6 +60,7 @@ type Node struct {
 	// earlier terms.
 	settledTerm atomic.Uint64
 	leaderCalls atomic.Uint64
+	diverged    atomic.Pointer[error]
 
 	inflightMu sync.Mutex    // protects inflight and closing
 	inflight   int           // futures the library has yet to answer
@@ -81,6 +83,7 @@ func newNode(cfg Config, sm StateMachine, lock *os.File) *Node {
 	n.groups = newGroups(n)
 	n.health = &health{node: n}
 	n.mesh = &mesh{node: n, links: map[string]meshLink{}}
+	n.copy = &copyGuard{node: n, answers: map[string]standing{}}
 	n.peers.own = n.peers.ownHandlers()
 
 	n.stop, n.cancel = context.WithCancel(context.Background())
@@ -122,6 +125,7 @@ func (n *Node) watchLeadership() {
 			continue
 		}
 
+		n.copy.end("it was elected")
 		n.health.confirm()
 		n.settledTerm.Store(term)
 		n.caughtUp.Store(true)
@@ -137,6 +141,9 @@ func (n *Node) catchUp() bool {
 	index, err := n.leaderIndex(ctx)
 	if err == nil {
 		err = n.WaitApplied(ctx, index)
+	}
+	if err == nil {
+		err = n.copy.endAfterCatchUp()
 	}
 	if err != nil {
 		n.cfg.Logger.Debug("raft: not caught up yet", "error", err)
@@ -164,6 +171,9 @@ func (n *Node) Ready() error {
 	if leader == "" {
 		if n.members.removed.Load() {
 			return &Error{Op: op, Kind: ErrRemoved, Hint: hintRemoved}
+		}
+		if err := n.copy.waiting(); err != nil {
+			return &Error{Op: op, Kind: ErrNoQuorum, Cause: err, Hint: hintCopy}
 		}
 		return &Error{Op: op, Kind: ErrNoQuorum}
 	}

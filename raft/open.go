@@ -157,6 +157,9 @@ func open(cfg Config, sm StateMachine, lock *os.File) (*Node, error) {
 		err = n.reconcile(sm.Applied())
 	}
 	if err == nil {
+		err = errors.Join(n.log.loadHistory(), n.loadConflict(), n.copy.load())
+	}
+	if err == nil {
 		err = n.start()
 	}
 	if err != nil {
@@ -251,10 +254,7 @@ func (n *Node) start() error {
 // startMember starts a node that has a cluster listener.
 func (n *Node) startMember() error {
 	n.port = newPort(n.cfg, n.members.refuses, n.failover.lost)
-	n.transport = newTransport(n.port, func(id hraft.ServerID) bool {
-		_, known := n.member(string(id))
-		return known && n.isLeader()
-	}, n.states.checkCompatible, n.states.prepare, n.checkLeading, n.health.checkCandidacy)
+	n.transport = newTransport(n)
 
 	n.log.markers.stalled = func() {
 		n.cfg.Logger.Warn("the incoming snapshot has stalled; closing its connection")
@@ -268,6 +268,7 @@ func (n *Node) startMember() error {
 
 	n.rpc = newRPC(n.port, http.HandlerFunc(n.peers.serveHTTP), n.addressOf)
 	n.started(r)
+	n.background.Go(n.transport.relay)
 	n.background.Go(n.rpc.serve)
 
 	loop := &membershipLoop{node: n}
@@ -275,6 +276,7 @@ func (n *Node) startMember() error {
 	n.background.Go(n.failover.run)
 	n.background.Go(n.health.run)
 	n.background.Go(n.mesh.run)
+	n.background.Go(n.copy.run)
 	n.background.Go(loop.discoverLoop)
 
 	if n.onlyVoter() {
@@ -311,21 +313,6 @@ func (n *Node) shutdown() error {
 	err := errors.Join(ended.Error(), n.transport.Close(), n.port.close())
 	n.background.Wait()
 	return err
-}
-
-// onlyVoter reports whether this node is a voter and no other node is.
-func (n *Node) onlyVoter() bool {
-	votes := false
-	for _, s := range n.servers() {
-		if s.Suffrage != hraft.Voter {
-			continue
-		}
-		if string(s.ID) != n.cfg.NodeID {
-			return false
-		}
-		votes = true
-	}
-	return votes
 }
 
 // addressOf returns the address of a member, or of the node that is about to send a snapshot, which a

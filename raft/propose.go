@@ -70,6 +70,9 @@ func (n *Node) checkAccepting(op string) error {
 	if n.stop.Err() != nil {
 		return &Error{Op: op, Kind: ErrClosed}
 	}
+	if err := n.Diverged(); err != nil {
+		return &Error{Op: op, Kind: ErrUnavailable, Cause: err, Hint: "use another node, and see 'trivet doctor'"}
+	}
 	if err := n.faults.get(); err != nil {
 		return &Error{Op: op, Kind: ErrUnavailable, Cause: err, Hint: "the node resumes automatically when the fault clears"}
 	}

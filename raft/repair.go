@@ -51,7 +51,7 @@ func (st *stateTransfer) checkState() {
 
 	st.node.faults.set(partState, err)
 	leader, tenure := st.node.remoteLeader()
-	if leader == "" || !st.repairing.CompareAndSwap(false, true) {
+	if leader == "" || st.node.Diverged() != nil || !st.repairing.CompareAndSwap(false, true) {
 		return
 	}
 

@@ -21,22 +21,30 @@ type report struct {
 	Full      bool
 	Clock     int64 // Unix time in nanoseconds
 
-	Stalled     time.Duration // since commits were last known to work
-	Unreachable string
+	Stalled       time.Duration // since commits were last known to work
+	Unreachable   string
+	LinkFault     string
+	Disk          diskSpeed
+	Diverged      bool
+	Copy          bool // see MarkCopy
+	AnswersCopies bool // its release has pathStanding
 }
 
 func (ms *membership) report() report {
 	free, _ := ms.node.log.reserve.available(time.Now())
 	own := report{Ready: ms.node.Serving() == nil, Replica: ms.node.cfg.Replica, Applied: ms.node.applier.applied.Load(), Commit: ms.node.raft.CommitIndex(),
 		Version: ms.node.cfg.Version, Level: ms.node.cfg.Level, FreeBytes: free, Full: ms.node.log.reserve.check(time.Now()) != nil,
-		Clock: time.Now().UnixNano(), Stalled: ms.node.health.stalledFor(), Unreachable: ms.node.mesh.unreachable()}
+		Clock: time.Now().UnixNano(), Stalled: ms.node.health.stalledFor(), Disk: ms.node.log.times.speed(),
+		Diverged: ms.node.Diverged() != nil, Copy: ms.node.copy.marked.Load(), AnswersCopies: true}
+	own.Unreachable, own.LinkFault = ms.node.mesh.unreachable()
 	if fault := ms.node.Fault(); fault != nil {
 		own.Fault = fault.Error()
 	}
 	return own
 }
 
-func (ms *membership) serveReport(w http.ResponseWriter, _ *http.Request) {
+func (ms *membership) serveReport(w http.ResponseWriter, r *http.Request) {
+	ms.node.mesh.noteCall(PeerID(r))
 	answerJSON(w, ms.report())
 }
 

@@ -47,6 +47,8 @@ const (
 	pathPrepare   = "/raft/prepare"
 	pathProvide   = "/raft/provide"
 	pathState     = "/raft/state"
+	pathStanding  = "/raft/standing"
+	pathTrust     = "/raft/trust"
 )
 
 // rpc is the client and server for RPCs between nodes, over HTTP/2 on the cluster port.

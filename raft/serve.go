@@ -91,6 +91,8 @@ func (ps *peerServer) ownHandlers() map[string]http.Handler {
 		pathPrepare:   http.HandlerFunc(ps.node.states.servePrepare),
 		pathProvide:   http.HandlerFunc(ps.node.states.serveProvide),
 		pathState:     http.HandlerFunc(ps.node.states.serveState),
+		pathStanding:  http.HandlerFunc(ps.node.copy.serveStanding),
+		pathTrust:     http.HandlerFunc(ps.node.copy.serveTrust),
 		pathLearner:   ps.node.members.control("add learner", ps.node.members.serveLearner),
 		pathRemove: ps.node.members.control("remove",
 			func(ctx context.Context, _ string, c change) error {

@@ -102,13 +102,6 @@ func (d *diskSpace) update(ctx context.Context) {
 		return
 	}
 
-	to := d.node.members.successor(ctx, 2*d.node.cfg.MinFreeBytes)
-	if to == "" {
-		return
-	}
-
-	d.node.cfg.Logger.Warn("the leader's disk is full; transferring leadership", "node", to)
-	if err := d.node.members.transfer(ctx, to); err != nil {
-		d.node.cfg.Logger.Warn("leadership transfer failed", "error", err)
-	}
+	roomy := func(r report) bool { return r.FreeBytes >= 2*d.node.cfg.MinFreeBytes }
+	d.node.members.makeWay(ctx, "the leader's disk is full", roomy)
 }

@@ -120,6 +120,9 @@ func appendSoleMember(cfg Config, log *logStore) error {
 	if err := log.StoreLog(&hraft.Log{Index: last + 1, Term: term, Type: hraft.LogConfiguration, Data: alone}); err != nil {
 		return &Error{Op: "recover", Kind: ErrUnknown, Cause: err}
 	}
+	if err := removeFile(cfg.Dir, divergedName); err != nil {
+		return &Error{Op: "recover", Kind: ErrUnknown, Cause: err}
+	}
 	return nil
 }
 

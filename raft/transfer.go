@@ -1,8 +1,11 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -27,7 +30,7 @@ func (ms *membership) transfer(ctx context.Context, id string) error {
 	}
 
 	if id == "" {
-		id = ms.successor(ctx, 0)
+		id = ms.successor(ctx, func(report) bool { return true })
 	}
 
 	to, known := ms.node.member(id)
@@ -62,21 +65,37 @@ func (ms *membership) transfer(ctx context.Context, id string) error {
 	return nil
 }
 
-// successor returns the voter that has applied most among those with no fault and at least free
-// bytes of disk space. It returns "" if there is none.
-func (ms *membership) successor(ctx context.Context, free uint64) (best string) {
+// makeWay transfers leadership to a voter that suits and can connect to this node. It reports whether it tried.
+func (ms *membership) makeWay(ctx context.Context, reason string, suits func(report) bool) bool {
+	to := ms.successor(ctx, func(r report) bool {
+		return suits(r) && !slices.Contains(strings.Fields(r.Unreachable), ms.node.cfg.NodeID)
+	})
+	if to == "" {
+		return false
+	}
+
+	ms.node.cfg.Logger.Warn(reason+"; transferring leadership", "node", to)
+	if err := ms.transfer(ctx, to); err != nil {
+		ms.node.cfg.Logger.Warn("leadership transfer failed", "error", err)
+	}
+	return true
+}
+
+// successor returns the best of the healthy voters that suit, or "" if there is none. It avoids a slow disk,
+// and otherwise takes the voter that has applied most.
+func (ms *membership) successor(ctx context.Context, suits func(report) bool) (id string) {
 	began := time.Now()
 	ms.poll(ctx)
 
-	most := uint64(0)
-	for _, s := range ms.node.servers() {
-		latest, ok := ms.reports.get(string(s.ID))
-		answered := ok && latest.at.After(began)
-		healthy := latest.Fault == "" && latest.FreeBytes >= free
-		if s.Suffrage == hraft.Voter && answered && healthy && latest.Applied >= most {
-			best = string(s.ID)
-			most = latest.Applied
+	var best report
+	for _, voter := range ms.node.voters() {
+		latest, _ := ms.reports.get(voter)
+		if !latest.at.After(began) || latest.Fault != "" || latest.Copy || !suits(latest.report) {
+			continue
+		}
+		if id == "" || cmp.Or(cmp.Compare(best.Disk.Slow, latest.Disk.Slow), cmp.Compare(latest.Applied, best.Applied)) >= 0 {
+			id, best = voter, latest.report
 		}
 	}
-	return best
+	return id
 }

@@ -42,21 +42,11 @@ type transport struct {
 	// bulk sends snapshots, and receives all RPCs.
 	quick, appends, bulk *hraft.NetworkTransport
 
+	node     *Node
 	port     *port
 	consumer chan hraft.RPC
 	stop     context.Context
 	cancel   context.CancelFunc
-	active   sync.WaitGroup
-	// isLeader reports whether this node still leads a cluster of which id is a member.
-	isLeader func(id hraft.ServerID) bool
-	// checkCompatible returns an error if the node cannot open this node's snapshot.
-	checkCompatible func(id hraft.ServerID) error
-	// checkLeading returns an error if this node must not send RPCs as the leader of term.
-	checkLeading func(term uint64) error
-	// checkCandidacy returns an error if this node must not stand for election.
-	checkCandidacy func() error
-	// prepare returns once the node has the immutable parts of the state.
-	prepare func(id hraft.ServerID) error
 
 	mu            sync.Mutex
 	lastHeartbeat map[hraft.ServerID]time.Time // time of the last successful heartbeat
@@ -71,11 +61,9 @@ var (
 	_ hraft.WithClose   = (*transport)(nil)
 )
 
-func newTransport(p *port, isLeader func(hraft.ServerID) bool, checkCompatible, prepare func(hraft.ServerID) error,
-	checkLeading func(uint64) error, checkCandidacy func() error) *transport {
-	cfg := p.cfg
-	t := &transport{port: p, consumer: make(chan hraft.RPC), isLeader: isLeader, checkCompatible: checkCompatible, prepare: prepare,
-		checkLeading: checkLeading, checkCandidacy: checkCandidacy,
+func newTransport(n *Node) *transport {
+	p, cfg := n.port, n.cfg
+	t := &transport{node: n, port: p, consumer: make(chan hraft.RPC),
 		lastHeartbeat: map[hraft.ServerID]time.Time{}, failedAppends: map[hraft.ServerID]uint64{}}
 	t.stop, t.cancel = context.WithCancel(context.Background())
 	logger := newLibraryLogger(cfg.Logger)
@@ -85,8 +73,13 @@ func newTransport(p *port, isLeader func(hraft.ServerID) bool, checkCompatible, 
 		MaxPool: maxIdleConns, Timeout: bulkTimeout, MaxRPCsInFlight: maxWindow})
 	t.bulk = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: p, Timeout: bulkTimeout})
 	t.bulk.TimeoutScale = bulkScale
-	t.active.Go(func() { t.relay(t.bulk.Consumer()) })
 	return t
+}
+
+// isLeader reports whether this node still leads a cluster of which id is a member.
+func (t *transport) isLeader(id hraft.ServerID) bool {
+	_, known := t.node.member(string(id))
+	return known && t.node.isLeader()
 }
 
 // outbound is a StreamLayer that only dials.
@@ -106,10 +99,15 @@ func (o outbound) Accept() (net.Conn, error) {
 
 // relay passes incoming RPCs to the library through t.consumer, where electNow and learn add their
 // own.
-func (t *transport) relay(from <-chan hraft.RPC) {
+func (t *transport) relay() {
 	for {
 		select {
-		case rpc := <-from:
+		case rpc := <-t.bulk.Consumer():
+			if err := t.node.screen(rpc.Command); err != nil {
+				rpc.Respond(nil, err)
+				continue
+			}
+
 			select {
 			case t.consumer <- rpc:
 			case <-t.stop.Done():
@@ -197,7 +195,7 @@ func isHeartbeat(args *hraft.AppendEntriesRequest) bool {
 // AppendEntries implements raft.Transport.
 func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress, args *hraft.AppendEntriesRequest,
 	resp *hraft.AppendEntriesResponse) error {
-	if err := t.checkLeading(args.Term); err != nil {
+	if err := t.node.checkLeading(args.Term); err != nil {
 		t.pause(refusedPause)
 		return err
 	}
@@ -214,6 +212,7 @@ func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 	}
 
 	args.Entries = limitEntries(args.Entries)
+	args.Leader = t.node.history().encode()
 	err := t.appends.AppendEntries(id, to, args, resp)
 	switch {
 	case err != nil:
@@ -305,17 +304,23 @@ func (t *transport) AppendEntriesPipeline(id hraft.ServerID, target hraft.Server
 	if err != nil {
 		return nil, err
 	}
-	return newPipeline(t.stop, inner, t.checkLeading), nil
+	return newPipeline(t.stop, inner, t.node.checkLeading), nil
 }
 
 // RequestVote implements raft.Transport.
 func (t *transport) RequestVote(id hraft.ServerID, target hraft.ServerAddress, args *hraft.RequestVoteRequest, resp *hraft.RequestVoteResponse) error {
-	return t.retryStale(func() error { return t.quick.RequestVote(id, joinTarget(id, target), args, resp) })
+	if err := t.node.checkCandidacy(voteOf(args)); err != nil {
+		return err
+	}
+
+	request := *args // the library shares it among the voters
+	request.Candidate = t.node.history().encode()
+	return t.retryStale(func() error { return t.quick.RequestVote(id, joinTarget(id, target), &request, resp) })
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (t *transport) RequestPreVote(id hraft.ServerID, target hraft.ServerAddress, args *hraft.RequestPreVoteRequest, resp *hraft.RequestPreVoteResponse) error {
-	if err := t.checkCandidacy(); err != nil {
+	if err := t.node.checkCandidacy(preVoteOf(args)); err != nil {
 		return err
 	}
 	return t.retryStale(func() error { return t.quick.RequestPreVote(id, joinTarget(id, target), args, resp) })
@@ -329,7 +334,7 @@ func (t *transport) TimeoutNow(id hraft.ServerID, target hraft.ServerAddress, ar
 // InstallSnapshot implements raft.Transport.
 func (t *transport) InstallSnapshot(id hraft.ServerID, target hraft.ServerAddress, args *hraft.InstallSnapshotRequest,
 	resp *hraft.InstallSnapshotResponse, data io.Reader) error {
-	if err := t.checkCompatible(id); err != nil {
+	if err := t.node.states.checkCompatible(id); err != nil {
 		t.port.cfg.Logger.Error("cannot send a snapshot to a node that needs one", "node", id, "error", err)
 		for began := time.Now(); time.Since(began) < incompatiblePause && t.isLeader(id) && t.stop.Err() == nil; {
 			t.pause(refusedPause)
@@ -349,7 +354,7 @@ func (t *transport) InstallSnapshot(id hraft.ServerID, target hraft.ServerAddres
 // sendState has the follower fetch the immutable parts of the state, and then sends the snapshot.
 func (t *transport) sendState(id hraft.ServerID, target hraft.ServerAddress, args *hraft.InstallSnapshotRequest,
 	resp *hraft.InstallSnapshotResponse, data io.Reader) (err error) {
-	if err := t.prepare(id); err != nil {
+	if err := t.node.states.prepare(id); err != nil {
 		return err
 	}
 
@@ -358,6 +363,8 @@ func (t *transport) sendState(id hraft.ServerID, target hraft.ServerAddress, arg
 			return err
 		}
 	}
+
+	args.Leader = t.node.history().encode()
 	return t.bulk.InstallSnapshot(id, joinTarget(id, target), args, resp, data)
 }
 
@@ -380,13 +387,20 @@ func (t *transport) EncodePeer(id hraft.ServerID, address hraft.ServerAddress) [
 func (t *transport) DecodePeer(raw []byte) hraft.ServerAddress { return hraft.ServerAddress(raw) }
 
 // SetHeartbeatHandler implements raft.Transport.
-func (t *transport) SetHeartbeatHandler(handle func(hraft.RPC)) { t.bulk.SetHeartbeatHandler(handle) }
+func (t *transport) SetHeartbeatHandler(handle func(hraft.RPC)) {
+	t.bulk.SetHeartbeatHandler(func(rpc hraft.RPC) {
+		if err := t.node.Diverged(); err != nil {
+			rpc.Respond(nil, err)
+		} else {
+			handle(rpc)
+		}
+	})
+}
 
 // Close implements raft.WithClose.
 func (t *transport) Close() error {
 	t.cancel()
 	err := errors.Join(t.quick.Close(), t.appends.Close(), t.bulk.Close())
 	t.port.dropRaft(func(bool, string) bool { return true })
-	t.active.Wait()
 	return err
 }

@@ -6,7 +6,7 @@ RELEASE_STAGES := more-mail more-sql more-web more-apps more-cluster more-states
 	sqltools davclients samba packages workerd \
 	models delivery postfix schedules sqlforms sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
 	nemesis-mail nemesis-sql nemesis-outbox failover-haproxy failover-keepalived failover-dns \
-	powercut queue backups years founding memory tier big sqlbig \
+	powercut queue backups years sick founding memory tier big sqlbig \
 	try-small-benchmarks try-benchmarks
 
 .PHONY: $(RELEASE_STAGES) reach fuzz nemesis failover dex h2spec wpt hono starters cldr
@@ -105,6 +105,9 @@ backups: build ## inflict 90 mishaps on backups in S3, and restore whenever doct
 
 founding: build ## found 20 clusters in containers, and wipe a node of each, under kills and partitions (needs root)
 	$(LONG) $(DEFERRED_HERE)
+
+sick: build ## give bad disks, bad networks and old files to each of three nodes (needs root)
+	$(LONG) '^TestSickNode$$' ./test/cluster
 
 years: build ## inflict 300 mishaps on installations, and repair them as their alerts say (needs root)
 	$(LONG) '^TestAdministratorsYears$$' ./test/cluster

@@ -47,6 +47,8 @@ type Config struct {
 	Ready func() error
 	// Serving, if set, answers /readyz in place of Ready. It gets the address that asks.
 	Serving func(from netip.Addr) error
+	// Halted, if not nil, reports that the node answers only health checks and requests for its metrics.
+	Halted func() bool
 	// Applied, if set, returns the log index of Store. Forms then notice simultaneous changes at other nodes.
 	Applied func() uint64
 	// Single, if set, reports whether this is the only node. It must not block.
@@ -153,7 +155,7 @@ func NewServer(cfg Config) (*Server, error) {
 	}
 
 	s.http = &http.Server{
-		Handler:           closeIfInterrupted(s.closeIfLeaving(cfg.Ready, challengeFirst(cfg.Challenge, handler))),
+		Handler:           closeIfInterrupted(s.closeIfLeaving(cfg.Ready, challengeFirst(cfg.Challenge, cfg.unlessHalted(handler)))),
 		ReadHeaderTimeout: ReadHeaderTimeout,
 		ReadTimeout:       ReadTimeout,
 		WriteTimeout:      WriteTimeout,
@@ -190,6 +192,21 @@ func (cfg Config) checkClient(next http.Handler) http.Handler {
 		default:
 			next.ServeHTTP(w, r)
 		}
+	})
+}
+
+// unlessHalted refuses requests while the node must not show its state, also those for public sites.
+func (cfg Config) unlessHalted(next http.Handler) http.Handler {
+	if cfg.Halted == nil {
+		return next
+	}
+
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if cfg.Halted() && !slices.Contains(monitoringPaths, r.URL.Path) {
+			answer(w, http.StatusServiceUnavailable, "this node has stopped serving; use another node")
+			return
+		}
+		next.ServeHTTP(w, r)
 	})
 }
 

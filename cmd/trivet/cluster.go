@@ -34,6 +34,7 @@ func (c clusterCommands) clusterCommand() *cobra.Command {
 		failovercmd.Command(c.Invocation),
 		c.recoverCommand(),
 		c.skipCommand(),
+		c.trustCopyCommand(),
 	)
 	return cluster
 }
@@ -63,6 +64,23 @@ nodes. No earlier or later entry is lost.
 The command is refused unless every node is reachable and is blocked by the same entry for
 the same reason. Each node saves the skipped entry in a file, for debugging.`
 	return skip
+}
+
+func (c clusterCommands) trustCopyCommand() *cobra.Command {
+	trust := cli.DeclaredAs[control.Nothing](c.Invocation, "cluster.trust", "trust-copy",
+		"Let nodes that run on copied files vote although a voter is missing",
+		func(w io.Writer, done cluster.TrustedCopies) {
+			fmt.Fprintf(w, "%s may vote now; see 'trivet cluster status'\n", strings.Join(done.Nodes, " and "))
+		})
+
+	trust.Long = `A node whose files were copied, or put back from a machine's backup, may have forgotten
+changes that it had acknowledged. So it votes only after it has caught up, or all voters have
+answered. Start the missing voter if you can.
+
+Otherwise run this command on any running node; it needs no quorum. Changes that only the
+missing voter has are lost. If that node returns with such changes, it stops serving, and an
+alert says how to get them out.`
+	return trust
 }
 
 func printNewLeader(w io.Writer, done cluster.Transferred) {

@@ -30,9 +30,12 @@ func (m *Monitor) load() {
 	m.learn(stored)
 }
 
-// save writes the ledger if it has changed. If the write fails, a later round retries it.
+// save writes the ledger if it has changed. If the write fails, or an earlier one hangs, a later round
+// retries it.
 func (m *Monitor) save() {
-	m.file.Lock()
+	if !m.file.TryLock() {
+		return
+	}
 	defer m.file.Unlock()
 	current := m.view().Ledger
 	text, err := json.Marshal(current)

@@ -18,7 +18,9 @@ func (l ledger) see(found ...health.Finding) map[string]string {
 	var running streaks
 	for range confirmations {
 		seen := view{Symptoms: health.SymptomsOf(found), Problems: l.problemsAmong(found)}
-		running = l.observe(l.byIdentity(seen), running, time.Unix(1000, 0))
+		symptoms := l.byIdentity(seen)
+		running = l.count(symptoms, running)
+		l.settle(symptoms, running, time.Unix(1000, 0))
 	}
 
 	events := map[string]string{}

@@ -25,12 +25,25 @@ type alert struct {
 	Resolved time.Time       `json:",omitzero"`
 	Revision int             `json:",omitempty"` // counts the changes of a failure's fix
 	Told     []string        `json:",omitempty"` // keys of the receivers notified of the current state
+	Warned   []string        `json:",omitempty"` // once resolved: those that were notified while it fired
 }
 
 func (a alert) firing() bool { return a.Finding != nil && a.Resolved.IsZero() }
 
+// owed reports whether a receiver has yet to get the alert. An unconfirmed one is withdrawn only from those
+// who got it, and a past event is told once.
 func (a alert) owed(to receiver) bool {
-	return a.Finding != nil && !slices.Contains(a.Told, to.key())
+	switch {
+	case a.Finding == nil || slices.Contains(a.Told, to.key()):
+		return false
+	case a.firing():
+		return true
+	case a.Finding.Unconfirmed:
+		return slices.Contains(a.Warned, to.key())
+	case a.Finding.Once:
+		return !slices.Contains(a.Warned, to.key())
+	}
+	return true
 }
 
 // event returns an identifier of the alert's current state.
@@ -49,7 +62,11 @@ func (a alert) event() string {
 func (a alert) after(f *health.Finding, now time.Time) (next alert, news bool) {
 	switch {
 	case f == nil:
-		return alert{Finding: a.Finding, Since: a.Since, Resolved: now}, a.firing()
+		return alert{Finding: a.Finding, Since: a.Since, Resolved: now, Warned: a.Told}, a.firing()
+	case a.firing() && f.Unconfirmed:
+		return a, false
+	case a.firing() && a.Finding.Unconfirmed:
+		return alert{Finding: f, Since: a.Since, Revision: a.Revision + 1}, true
 	case a.firing() && a.Finding.Status == health.Fail && f.Status == health.Fail:
 		return alert{Finding: f, Since: a.Since, Revision: a.Revision + 1}, f.Advice.Key != a.Finding.Advice.Key
 	case a.firing():
@@ -68,7 +85,12 @@ func (l ledger) put(topic health.Topic, a alert) {
 
 func (l ledger) merge(other ledger) {
 	for topic, a := range other {
-		if a.Version > l[topic].Version {
+		switch own := l[topic]; {
+		case a.Finding != nil && own.Finding != nil && a.event() == own.event(): // two nodes may have sent it
+			own.Told = slices.Compact(slices.Sorted(slices.Values(slices.Concat(own.Told, a.Told))))
+			own.Version = max(own.Version, a.Version)
+			l[topic] = own
+		case a.Version > own.Version:
 			l[topic] = a
 		}
 	}
@@ -77,19 +99,26 @@ func (l ledger) merge(other ledger) {
 // streaks counts, for each topic, the consecutive rounds that have seen an unconfirmed change.
 type streaks map[health.Topic]int
 
-// observe updates the alerts from one round of checks. An alert changes state only after enough
-// consecutive rounds agree; observe returns those counts for the next round.
-func (l ledger) observe(symptoms health.Symptoms, before streaks, now time.Time) streaks {
+// count returns the streaks after one more round of checks.
+func (l ledger) count(symptoms health.Symptoms, before streaks) streaks {
 	running := streaks{}
 	for topic, f := range symptoms {
-		if _, news := l[topic].after(f, now); news && before[topic]+1 >= confirmations {
-			next, _ := l[topic].after(f, l.unusedTime(now))
-			l.put(topic, next)
-		} else if news {
+		if _, news := l[topic].after(f, time.Time{}); news {
 			running[topic] = before[topic] + 1
 		}
 	}
 	return running
+}
+
+// settle changes the alerts on which enough consecutive rounds agree, and ends their streaks.
+func (l ledger) settle(symptoms health.Symptoms, running streaks, now time.Time) {
+	for topic, rounds := range running {
+		if rounds >= confirmations {
+			next, _ := l[topic].after(symptoms[topic], l.unusedTime(now))
+			l.put(topic, next)
+			delete(running, topic)
+		}
+	}
 }
 
 // told records that a receiver got an alert, unless the alert has changed since it was sent.

@@ -15,6 +15,8 @@ func TestWhatIsTold(t *testing.T) {
 		'w': {health.Disk: {Status: health.Warn}},
 		'f': {health.Disk: {Status: health.Fail}},
 		'g': {health.Disk: {Status: health.Fail, Advice: health.Say("see-doctor")}},
+		'u': {health.Disk: {Status: health.Fail, Unconfirmed: true, Advice: health.Say("see-cluster")}},
+		'o': {health.Disk: {Status: health.Warn, Once: true}},
 		'?': {},
 	}
 	for rounds, want := range map[string]string{
@@ -23,13 +25,18 @@ func TestWhatIsTold(t *testing.T) {
 		"www????":          "warn",
 		"wwwfffwwwfff....": "warn fail resolved",
 		"fffggfgggggg...":  "fail fail/1 resolved",
+		"uuu...":           "fail resolved",
+		"uuufffuuu":        "fail fail/1",
+		"ooooo...":         "warn",
 		"fff...fff":        "fail resolved fail",
 	} {
 		l, to, told := ledger{}, receiver{name: "ann"}, []string{}
 		var running streaks
 		for i, r := range rounds {
 			now := time.Unix(int64(i), 0)
-			running = l.observe(seen[r], running, now)
+			symptoms := seen[r]
+			running = l.count(symptoms, running)
+			l.settle(symptoms, running, now)
 			l.tidy(nil, []receiver{to}, now)
 			stale := maps.Clone(l)
 			if a := l[health.Disk]; a.owed(to) {
@@ -52,5 +59,30 @@ func TestEndIsOwedIfItCameWhileSending(t *testing.T) {
 	l.told(health.Disk, sent, to)
 	if !l[health.Disk].owed(to) {
 		t.Error("the end counts as told")
+	}
+}
+
+func TestMajorityWithdrawsAnUnsentSuspicion(t *testing.T) {
+	to := receiver{name: "ann"}
+	l := ledger{health.Node: {Finding: &health.Finding{Status: health.Fail, Unconfirmed: true}}}
+	if alone, serving := (turn{}).due(l, to), (turn{serving: true}).due(l, to); len(alone) != 1 || len(serving) != 0 {
+		t.Errorf("a lone node sends %v and a serving one %v, want only the first to send", alone, serving)
+	}
+
+	if over, _ := l[health.Node].after(nil, time.Now()); over.owed(to) {
+		t.Error("the end is owed to a receiver that never got the alert")
+	}
+}
+
+func TestTwoSendersAddUp(t *testing.T) {
+	a := alert{Finding: &health.Finding{Status: health.Fail}}
+	ann, bob := receiver{name: "ann"}, receiver{name: "bob"}
+	one, other := ledger{health.Disk: a}, ledger{health.Disk: a}
+	one.told(health.Disk, a, ann)
+	other.told(health.Disk, a, bob)
+
+	one.merge(other)
+	if got := one[health.Disk]; got.owed(ann) || got.owed(bob) {
+		t.Errorf("told %v, want both receivers", got.Told)
 	}
 }

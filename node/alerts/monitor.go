@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"trivet/node/clock"
@@ -20,6 +21,8 @@ import (
 const (
 	slowRounds   = 30          // rounds between two runs of the slow checks
 	settingsPoll = time.Second // how soon a changed interval takes effect
+	// longestChecks is how long the checks of a round may take before the other nodes pass this one over.
+	longestChecks = 2 * time.Minute
 )
 
 // Monitor raises and resolves alerts.
@@ -32,11 +35,12 @@ type Monitor struct {
 	mail    *outbound.Sender
 	push    *notify.Notifier
 	hooks   http.RoundTripper
-	sending sync.WaitGroup
+	working sync.WaitGroup            // sends and saves
+	askedAt atomic.Pointer[time.Time] // when a serving node last exchanged ledgers with this one
 
 	// Only Run uses the following fields.
 	rounds  int
-	leading int // consecutive rounds in which this node was the sender
+	leading int // consecutive rounds in which this node ranked first
 	slow    []health.Finding
 	streaks streaks
 
@@ -45,6 +49,8 @@ type Monitor struct {
 	symptoms health.Symptoms    // this node's; nil before the first check
 	problems []health.Finding   // this node's
 	attempts map[string]attempt // by the key of the receiver
+
+	checksExpire time.Time // when symptoms and problems are too old to count
 
 	file ledgerFile
 }
@@ -60,7 +66,8 @@ func New(
 // Run checks for problems and sends alerts until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
 	m.load()
-	defer m.sending.Wait()
+	defer m.save()
+	defer m.working.Wait()
 	s, last := defaults(), time.Now()
 	for clock.Sleep(ctx, min(s.Every, settingsPoll)) {
 		if current, err := m.settings(ctx); err == nil { // if unreadable, keep alerting with the last settings
@@ -79,20 +86,24 @@ func (m *Monitor) round(ctx context.Context, s settings) {
 		return
 	}
 	m.look(ctx, s, members)
-	seen, first := m.exchange(ctx, members)
+	seen, rank := m.gather(ctx, s.Every, members)
+	if ctx.Err() != nil {
+		return
+	}
+
 	m.leading++
-	if !first {
-		m.leading, m.streaks = 0, nil
+	if rank > 0 {
+		m.leading = 0
+	} else if m.leading == 1 {
+		rank = 1 // a node that takes over waits one round, so that the previous one can finish
 	}
-	// A node that takes over sending alerts skips one round, so that the previous one can finish.
-	if m.leading > 1 && ctx.Err() == nil {
-		receivers := m.receivers(ctx, s)
-		m.decide(s, seen, members, receivers)
-		for _, to := range receivers {
-			m.sending.Go(func() { m.serve(ctx, to, s.Every, members) })
-		}
+
+	receivers := m.receivers(ctx, s)
+	m.judge(s, seen, members, receivers, rank == 0)
+	for _, to := range receivers {
+		m.working.Go(func() { m.serve(ctx, to, turn{s.Every, rank, seen.Serving, members}) })
 	}
-	m.save()
+	m.working.Go(m.save)
 }
 
 // look runs this node's checks and stores what they find.
@@ -114,6 +125,7 @@ func (m *Monitor) look(ctx context.Context, s settings, members []raft.Member) {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.checksExpire = time.Now().Add(s.Every + longestChecks)
 	m.symptoms = health.SymptomsOf(found)
 	if m.Store.Level() >= identityLevel { // earlier releases read only 64 KiB of a view
 		m.problems = m.ledger.problemsAmong(found)
@@ -129,7 +141,9 @@ func (m *Monitor) lookSlowly(ctx context.Context, s settings) ([]health.Finding,
 	return m.doctor.Recheck(ctx, in, m.slow)
 }
 
-func (m *Monitor) decide(s settings, seen view, members []raft.Member, receivers []receiver) {
+// judge counts the rounds that have seen a change. Only the node that decides changes alerts, but all count, so
+// that a takeover loses no time.
+func (m *Monitor) judge(s settings, seen view, members []raft.Member, receivers []receiver, decides bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -150,6 +164,10 @@ func (m *Monitor) decide(s settings, seen view, members []raft.Member, receivers
 			delete(symptoms, topic)
 		}
 	}
-	m.streaks = m.ledger.observe(symptoms, m.streaks, m.Now().UTC())
-	m.ledger.tidy(s.Mute, receivers, m.Now())
+
+	m.streaks = m.ledger.count(symptoms, m.streaks)
+	if decides {
+		m.ledger.settle(symptoms, m.streaks, m.Now().UTC())
+		m.ledger.tidy(s.Mute, receivers, m.Now())
+	}
 }

@@ -146,6 +146,9 @@ func (d described) Evict(ctx context.Context, node string) error {
 	if err := d.awaitSuccessor(ctx, node, members[index].Address); err != nil {
 		return err
 	}
+	if err := d.noteWiped(ctx, node, members[index].Address); err != nil {
+		return err
+	}
 	if err := d.bar(ctx, node); err != nil {
 		return err
 	}

@@ -52,6 +52,8 @@ type Membership struct {
 	opening   sync.Mutex // serialises the opening of listeners
 	loginKey  []byte
 	lastHosts atomic.Pointer[[]Host]
+
+	runningFormer atomic.Pointer[[]string] // see findFormer
 }
 
 // Certificates gives access to the certificates that clients and other mail servers see.
@@ -376,6 +378,9 @@ func (m *Membership) ResetAuthority(ctx context.Context) error {
 	if err := m.RaiseLevel(ctx); err != nil {
 		return err
 	}
+	if err := m.rememberFormer(ctx); err != nil {
+		return err
+	}
 	a, err := newAuthority(time.Now())
 	if err != nil {
 		return err
@@ -397,6 +402,7 @@ func (m *Membership) Operations() map[string]control.Operation {
 		"cluster.remove":    control.Op(m.removeNode),
 		"cluster.transfer":  control.Op(m.transfer),
 		"cluster.skip":      control.Op(m.skipEntry),
+		"cluster.trust":     control.Op(m.trustCopies),
 	}
 }
 
@@ -418,15 +424,19 @@ func (m *Membership) Feature() feature.Part {
 		Reads:      []string{"cluster.name.show", "status"},
 		Changes: []string{
 			"cluster.invite", "cluster.listen", "cluster.name", "cluster.remove", "cluster.skip",
-			"cluster.transfer",
+			"cluster.transfer", "cluster.trust",
 		},
-		Once:      []string{"cluster.invite", "cluster.remove"},
-		Repairs:   []string{"cluster.listen", "cluster.skip", "cluster.transfer"},
-		Peers:     m.PeerHandlers(),
-		Jobs:      feature.Loop("publish this node's details", work.Internal, m.Run),
+		Once:    []string{"cluster.invite", "cluster.remove"},
+		Repairs: []string{"cluster.listen", "cluster.skip", "cluster.transfer", "cluster.trust"},
+		Peers:   m.PeerHandlers(),
+		Jobs: func() []work.Job {
+			return append(feature.Loop("publish this node's details", work.Internal, m.Run)(), m.formerJob())
+		},
 		EarlyJobs: feature.Loop("follow the service name", work.Internal, m.followName),
 		Findings: []feature.Check{
 			{Topic: health.Node, Scope: feature.Machine, Run: m.addressFindings},
+			{Topic: health.Node, Run: m.formerFindings},
+			{Topic: health.Disk, Run: m.wipedFindings},
 			{Topic: health.Setup, Scope: feature.Machine, Run: m.descriptionFindings},
 		},
 		None: feature.Pages,

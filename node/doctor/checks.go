@@ -13,6 +13,7 @@ import (
 func (d *checkup) localChecks() []feature.Check {
 	all := []feature.Check{
 		{Topic: health.Disk, Scope: feature.Members, Run: d.disk},
+		{Topic: health.Disk, Scope: feature.Members, Run: d.slowDisks},
 		{Topic: health.Node, Scope: feature.Members, Run: d.quorum},
 		{Topic: health.Node, Scope: feature.Members, Run: d.nodes},
 		{Topic: health.Node, Scope: feature.Members, Run: d.peerClocks},
@@ -23,6 +24,7 @@ func (d *checkup) localChecks() []feature.Check {
 		{Topic: health.Setup, Run: d.hostCertificates},
 		{Topic: health.Certificate, Run: d.certificates},
 		{Topic: health.Network, Scope: feature.Machine, Run: d.links},
+		{Topic: health.Network, Scope: feature.Machine, Run: d.silentResolver},
 		{Topic: health.Spam, Scope: feature.Machine, Run: d.scanners},
 		{Topic: health.Elections, Run: d.elections},
 		{Topic: health.SSO, Run: d.signOn},

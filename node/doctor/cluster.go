@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"trivet/node/cluster"
@@ -48,11 +47,21 @@ func (d *checkup) quorum(context.Context) []health.Finding {
 
 // notServing explains why this node serves no clients.
 func (d *checkup) notServing(err error) health.Finding {
+	var copies []string
+	for _, m := range d.members {
+		if m.Copy && m.InContact() && m.Role != raft.RoleLearner {
+			copies = append(copies, m.ID)
+		}
+	}
+
 	f := health.Finding{Check: health.Say("quorum"), Status: health.Fail}
 	switch {
 	case errors.Is(err, raft.ErrRemoved):
 		f.Found = health.Say("removed")
 		f.Advice = health.Say("removed-advice")
+	case errors.Is(err, raft.ErrNoQuorum) && len(copies) > 0:
+		f.Found = health.Say("quorum-copy", health.Listed(copies))
+		f.Advice = health.Say("quorum-copy-advice")
 	case errors.Is(err, raft.ErrNoQuorum):
 		f.Found = health.Say("quorum-lost", d.node.ID())
 		f.Advice = health.Say("quorum-lost-advice")
@@ -62,35 +71,6 @@ func (d *checkup) notServing(err error) health.Finding {
 		f.Advice = health.Say("see-cluster")
 	}
 	return f
-}
-
-// nodes checks that each node answers and keeps up. Doctor only warns of one that does not, because
-// the others serve.
-func (d *checkup) nodes(context.Context) (all []health.Finding) {
-	broken := cluster.QuorumOf(d.members).BrokenLinks
-	noQuorum := errors.Is(d.node.Raft.Ready(), raft.ErrNoQuorum)
-
-	for _, m := range d.members {
-		f := health.Finding{Topic: health.About(health.Node, m.ID), Check: health.Say("member", m.ID),
-			Status: health.Warn, Urgent: true, Advice: health.Say("member-advice", m.ID)}
-
-		switch link := slices.IndexFunc(broken, func(l cluster.Link) bool { return l.From == m.ID }); {
-		case !m.InContact():
-			f.Found = health.Say("member-silent")
-		case m.Full, noQuorum:
-			continue // these have findings of their own
-		case len(cluster.QuorumOf([]raft.Member{m}).Missing) > 0:
-			f.Found = health.Say("member-unready")
-		case link >= 0:
-			f.Found = health.Say("quorum-link", m.ID, broken[link].To)
-		case m.ID == d.node.ID():
-			continue
-		default:
-			f = health.Finding{Topic: f.Topic, Check: f.Check, Status: health.OK, Found: health.Say("answers")}
-		}
-		all = append(all, f)
-	}
-	return all
 }
 
 const (

@@ -36,6 +36,9 @@ type Finding struct {
 	Urgent  bool `json:",omitempty"` // the alert of this warning is a failure
 	Unknown bool `json:",omitempty"` // the check could not be made, so it neither raises nor ends an alert
 	Echo    bool `json:",omitempty"` // it follows from other findings, whose alerts suffice
+	Once    bool `json:",omitempty"` // it reports a past event, so the end of its alert is not announced
+	// Unconfirmed marks what a node says of others while no leader answers it. The fault may be its own.
+	Unconfirmed bool `json:",omitempty"`
 }
 
 // Identity returns the ID, or else one that is made of Check.

@@ -32,6 +32,10 @@ func majority(compared []Comparison) (checksum string, ok bool) {
 // resolveDivergence tells each node whose checksum differs from the majority's to check for itself.
 // If this node differs, it abandons its state.
 func (c *Checker) resolveDivergence(ctx context.Context, index uint64, compared []Comparison) {
+	if err := c.noteDiffering(ctx, compared); err != nil {
+		c.Log.Warn("cannot record the comparison of the states", "error", err)
+	}
+
 	right, ok := majority(compared)
 	if !ok {
 		return
@@ -90,6 +94,6 @@ func (c *Checker) serveDivergence(w http.ResponseWriter, r *http.Request) {
 }
 
 func (c *Checker) abandon(index uint64) {
-	c.Store.Machine().Abandon(fmt.Errorf("as of %d most nodes have another state than this one",
+	c.Store.Machine().Abandon(fmt.Errorf("at entry %d its checksum differed from that of the majority",
 		index))
 }

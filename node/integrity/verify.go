@@ -116,6 +116,7 @@ func (c *Checker) Feature() feature.Part {
 			return append(c.backgroundJobs(),
 				work.Job{Name: "repair databases", Effect: work.Internal, EveryNode: true, Run: work.Func(c.RepairDatabases)})
 		},
-		None: feature.Pages | feature.Findings,
+		Findings: c.checks(),
+		None:     feature.Pages,
 	}
 }

@@ -11,14 +11,12 @@ import (
 
 	"trivet/internal/storage/dbfiles"
 	"trivet/internal/storage/disk"
+	"trivet/internal/storage/statedir"
 
 	"zombiezen.com/go/sqlite"
 )
 
 const (
-	// damagedState is the directory, beside DATA/state, that keeps the files of the last damaged
-	// state for inspection.
-	damagedState = "state.damaged"
 	// quickCheckBytes is the size up to which mail.db is checked after a crash. That takes a
 	// fraction of a second.
 	quickCheckBytes = 64 << 20
@@ -135,11 +133,11 @@ func checkQuickly(dir string) error {
 	return nil
 }
 
-// keepDamagedFiles hard-links the damaged files into damagedState before they are replaced, except for
-// sealed packs that stay in use. It deletes the files of an earlier incident.
+// keepDamagedFiles hard-links the damaged files into [statedir.Damaged] before they are replaced, except for
+// sealed packs that stay in use.
 func (m *Machine) keepDamagedFiles() error {
-	to := filepath.Join(filepath.Dir(m.dir), damagedState)
-	if err := os.RemoveAll(to); err != nil {
+	to, err := statedir.BeginIncident(filepath.Dir(m.dir), m.Damaged())
+	if err != nil {
 		return err
 	}
 

@@ -21,7 +21,7 @@ import (
 
 const (
 	AskPacks      = askPacks
-	DamagedState  = damagedState
+	DamagedState  = statedir.Damaged
 	FirstLevel    = firstLevel
 	IncomingState = statedir.Incoming
 	LongWAL       = spill.LongWAL

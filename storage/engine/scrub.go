@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"zombiezen.com/go/sqlite"
+
+	"trivet/internal/storage/statedir"
 )
 
 // Scrub rewrites this node's mail.db and packs, so that no deleted data remains in free pages,
@@ -44,7 +46,7 @@ func (e *Engine) Scrub(ctx context.Context) error {
 	}
 
 	if err == nil {
-		err = os.RemoveAll(filepath.Join(e.cfg.Dir, damagedState))
+		err = os.RemoveAll(filepath.Join(e.cfg.Dir, statedir.Damaged))
 	}
 	return ReadError("rewrite the files", err)
 }

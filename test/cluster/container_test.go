@@ -244,6 +244,9 @@ func TestContainersOfThreeNodes(t *testing.T) {
 				t.Errorf("a wiped node has kept the ID %s", id)
 			}
 		}
+		if status := all[0].trivet("status"); strings.Count(status, "started without its data") != len(all) {
+			t.Errorf("the status does not report each wiped node once: %s", status)
+		}
 	})
 }
 

@@ -80,17 +80,7 @@ func TestNodeInTheMinorityRebuildsItself(t *testing.T) {
 	harness.SendAll(t, c.Nodes[0].At("smtp"), 1, []harness.Mail{harness.NewMail(1, 1000, "ann@"+domain)})
 	c.Settle()
 	n := c.Nodes[1]
-	n.Stop()
-	out, err := need.Command(t, "python3", "-c", `
-import sqlite3, sys
-c = sqlite3.connect(sys.argv[1])
-c.execute("UPDATE mailbox_message SET flags = flags | 4")
-c.commit()
-`, filepath.Join(n.Data, "state", "mail.db")).CombinedOutput()
-	if err != nil {
-		t.Fatalf("python3: %v %s", err, out)
-	}
-	n.Start()
+	changeBehindItsBack(t, n)
 	c.Settle()
 	if out, err := c.Nodes[0].Try("", "verify", "--compare"); err == nil {
 		t.Fatalf("the difference is not noticed: %s", out)
@@ -114,6 +104,12 @@ c.commit()
 		return n.Ready()
 	})
 	c.Agree()
+
+	first := harness.Office{Node: c.Nodes[0]}
+	first.Run("alert set --every 100ms --mute blocklist")
+	first.Wait("told of the repair", func() bool { return anySays(insideAlerts(first.Node), "checksum differed", "state.damaged") })
+	first.Must(os.RemoveAll(filepath.Join(n.Data, "state.damaged")))
+	first.Has(doctor(first), "!state.damaged")
 }
 
 // TestDamagedNodeAloneSaysWhatToDo has nowhere to get its state from.
@@ -132,4 +128,31 @@ func TestDamagedNodeAloneSaysWhatToDo(t *testing.T) {
 	if n.Process.ProcessState.ExitCode() != 1 {
 		t.Errorf("exit status %d", n.Process.ProcessState.ExitCode())
 	}
+}
+
+func changeBehindItsBack(t *testing.T, n *harness.Node) {
+	n.Stop()
+	out, err := need.Command(t, "python3", "-c", `
+import sqlite3, sys
+c = sqlite3.connect(sys.argv[1])
+c.execute("UPDATE mailbox_message SET flags = flags | 4")
+c.commit()
+`, filepath.Join(n.Data, "state", "mail.db")).CombinedOutput()
+	if err != nil {
+		t.Fatalf("python3: %v %s", err, out)
+	}
+	n.Start()
+}
+
+func TestDifferenceWithoutAMajorityIsReported(t *testing.T) {
+	t.Parallel()
+	c := harness.NewCluster(t, 2, "ann")
+	first := harness.Office{Node: c.Nodes[0]}
+	harness.SendAll(t, first.At("smtp"), 1, harness.MailsTo("ann", 1, 1000))
+	c.Settle()
+	changeBehindItsBack(t, c.Nodes[1])
+	c.Settle()
+
+	first.Refuses("verify --compare", "differs")
+	first.Has(doctor(first), "no majority says which is right")
 }

@@ -126,6 +126,8 @@ func obstacle(m raft.Member, members []raft.Member, erasures []storage.Erasure, 
 		return "it is not ready"
 	case m.Role == raft.RoleLearner, m.LagTime > maxPreferredLag:
 		return "it is catching up"
+	case m.SlowDisk > 0:
+		return "its disk is slow"
 	case m.Full:
 		return "its disk is full"
 	case m.FreeBytes < 2*reserve:

@@ -105,7 +105,7 @@ func (r *RawIMAP) ReadLiteral(reply *bytes.Buffer, size string) {
 // IMAPOpens reports whether a password opens IMAP.
 func (n *Node) IMAPOpens(user, password string) bool {
 	n.T.Helper()
-	c, err := net.Dial("tcp", n.At("imap"))
+	c, err := Dial(n.At("imap"), Patience)
 	if err != nil {
 		n.T.Fatal(err)
 	}
