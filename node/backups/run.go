@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -86,6 +87,24 @@ func (j *Job) checkSpace(ctx context.Context, size int64) error {
 	return err
 }
 
+// checkStanding warns of a state that may not be the cluster's. It keeps another history out of the cluster's
+// backups, where a restore would take it for the newest.
+func (j *Job) checkStanding(ctx context.Context, about stateAbout) error {
+	if !about.Diverged {
+		if about.Behind != "" {
+			j.Warn("backing up this node's state, which may be behind other nodes: %s", about.Behind)
+		}
+		return nil
+	}
+
+	const conflict = "this node's history conflicts with the cluster's"
+	if earlier, _, err := j.Repository.List(ctx); err != nil || len(earlier) > 0 {
+		return cmp.Or(err, errors.New(conflict+", and "+j.Repository.String()+" has backups already; choose a new directory"))
+	}
+	j.Warn(conflict + "; use this backup only to restore single accounts and databases")
+	return nil
+}
+
 func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 	about, err := j.State.about(ctx, stateRequest{Encrypted: len(j.Keys.Recipients()) > 0, Where: j.Repository.String()})
 	if err != nil {
@@ -94,8 +113,8 @@ func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 	if about.Encrypted && len(j.Keys.Recipients()) == 0 && !j.Plain {
 		return backup.Backup{}, errPlainBackup
 	}
-	if about.Behind != "" {
-		j.Warn("backing up this node's state, which may be behind other nodes: %s", about.Behind)
+	if err := j.checkStanding(ctx, about); err != nil {
+		return backup.Backup{}, err
 	}
 	cluster, err := backup.ParsePair([]byte(about.Key))
 	if err != nil {
@@ -165,6 +184,9 @@ func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 	}, notes)
 	if err != nil {
 		return b, err
+	}
+	if len(b.Lacks) == 0 && about.Diverged {
+		return b, nil // the cluster has no record of it
 	}
 	if len(b.Lacks) == 0 {
 		return b, j.Finished(ctx, b)

@@ -66,6 +66,7 @@ type (
 		Claims   bool                 `json:"claims,omitempty"` // the node's release has judge and report
 
 		Encrypted bool `json:"encrypted,omitempty"` // the node's own files are
+		Diverged  bool `json:"diverged,omitempty"`  // its history is not the cluster's
 
 		judge  claimJudge
 		report func(context.Context, outcome) (control.Nothing, error)
@@ -138,6 +139,7 @@ func (s nodeState) about(ctx context.Context, in stateRequest) (a stateAbout, er
 	}
 	a.Settings = string(file)
 	a.Encrypted = crypt.On()
+	a.Diverged = s.Raft.Diverged() != nil
 	a.Claims, a.judge, a.report = true, s.judgeClaims, s.noteOutcome
 	var drills DrillSchedule
 	if err := s.LoadSetting(ctx, settingDrills, &drills); err != nil {
@@ -180,6 +182,9 @@ func (s *Scheduler) backupKey(ctx context.Context) (string, error) {
 	}
 	if key, _, err = backup.NewIdentity(); err != nil {
 		return "", err
+	}
+	if s.Raft.Diverged() != nil { // it can store nothing, and no later backup builds on this one
+		return string(key), nil
 	}
 	return string(key), s.Store.SetSetting(ctx, settingBackupKey, key)
 }

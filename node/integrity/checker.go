@@ -40,10 +40,21 @@ const (
 // PeerHandlers answer other nodes that compare or repair their state.
 func (c *Checker) PeerHandlers() map[string]http.Handler {
 	return map[string]http.Handler{
-		pathBody:       http.HandlerFunc(c.serveBody),
-		pathDatabase:   http.HandlerFunc(c.serveDatabase),
-		pathAudit:      http.HandlerFunc(c.serveAudit),
-		pathDivergence: http.HandlerFunc(c.serveDivergence),
+		pathBody:       c.unlessDiverged(c.serveBody),
+		pathDatabase:   c.unlessDiverged(c.serveDatabase),
+		pathAudit:      c.unlessDiverged(c.serveAudit),
+		pathDivergence: c.unlessDiverged(c.serveDivergence),
+	}
+}
+
+// unlessDiverged keeps the data of another history out of comparisons and repairs.
+func (c *Checker) unlessDiverged(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if c.Raft == nil || c.Raft.Diverged() != nil {
+			http.Error(w, "this node does not follow the cluster", http.StatusServiceUnavailable)
+			return
+		}
+		next(w, r)
 	}
 }
 

@@ -53,6 +53,10 @@ var _ storage.Copies = databaseCopies{}
 func (c databaseCopies) Others(
 	ctx context.Context,
 ) (others []storage.CopyHolder, leads bool, err error) {
+	if err := c.checker.Raft.Diverged(); err != nil {
+		return nil, false, err
+	}
+
 	members, err := c.checker.Raft.Members(ctx)
 	for _, m := range members {
 		if m.ID == c.checker.ID() {

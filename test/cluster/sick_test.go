@@ -253,6 +253,7 @@ func (c sickCase) rescueFromPeer() {
 
 	saved, healthy := c.t.TempDir(), harness.Office{Node: c.third}
 	c.peer.Command("", "backup", saved)
+	harness.Office{Node: c.peer}.Refuses("backup "+saved, "choose a new directory")
 	healthy.Run("restore " + saved + " --account ann@" + domain + " --missing")
 	healthy.Run("restore " + saved + " --database shop --as rescued")
 	healthy.Run("cluster remove " + c.host(c.peer))
