@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"trivet/node/cluster"
@@ -30,6 +31,9 @@ func (d *checkup) nodes(context.Context) (all []health.Finding) {
 	return all
 }
 
+// withoutKind leaves the part that has failed and the cause in the text of a fault.
+var withoutKind = strings.NewReplacer("raft: ", "", raft.ErrUnavailable.Error()+": ", "")
+
 // sickness returns the most specific cause that is known of a member's trouble, and the next step.
 func (d *checkup) sickness(m raft.Member) (f health.Finding, sick bool) {
 	switch unreachable := d.unreachableFrom(m); {
@@ -38,7 +42,7 @@ func (d *checkup) sickness(m raft.Member) (f health.Finding, sick bool) {
 	case m.Diverged:
 		f.Found, f.Advice = health.Say("member-diverged"), health.Say("member-diverged-advice", m.ID)
 	case m.Fault != "" && !m.Full:
-		f.Found, f.Advice = web.Verbatim(m.Fault), health.Say("member-fault-advice")
+		f.Found, f.Advice = web.Verbatim(withoutKind.Replace(m.Fault)), health.Say("member-fault-advice")
 	case len(unreachable) > 0 && m.LinkFault != "":
 		f.Found = health.Say("member-link", m.ID, health.Listed(unreachable), m.LinkFault)
 		f.Advice = health.Say("member-link-advice")

@@ -53,7 +53,7 @@ func newWard(t *testing.T) *ward {
 	first.Command(password, "account", "add", "ann@"+domain, "--password-stdin")
 	w.CreateDatabase("shop")
 	first.MustSQL("CREATE TABLE ledger (token TEXT)")
-	first.Run("alert set --administrators --mail me@pager.example --every 1s --mute backup --mute setup --mute blocklist")
+	first.Run("alert set --administrators --mail me@pager.example --every 1s --mute backup --mute setup --mute blocklist --mute failover")
 	return w
 }
 
