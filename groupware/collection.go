@@ -26,7 +26,7 @@ const SharedPrefix = "shared~"
 
 // defaults lists the collections that every account has. They are created on first use.
 var defaults = [...]struct{ slug, name string }{
-	collection.Events: {"calendar", "Calendar"},
+	collection.Events: {collection.MainCalendar, "Calendar"},
 	collection.Tasks:  {"tasks", "Tasks"},
 	collection.Cards:  {"contacts", "Contacts"},
 }

@@ -79,7 +79,7 @@ type received struct {
 	method string
 	object *calendar.Calendar
 	sender string // the author's identity if it is authenticated; otherwise empty
-	notice bool   // see noticeField
+	notice string // see noticeField
 	// outcome is the result of its processing on arrival, if known.
 	outcome collection.Outcome
 }
@@ -90,7 +90,7 @@ func receive(content *calendar.Calendar, sender string) (received, error) {
 		return received{}, refuse(storage.KindInvalid, ErrObject, "")
 	}
 	return received{method: content.Method(), object: objects[0], sender: sender,
-		notice: content.Get(noticeField) != nil}, nil
+		notice: content.Text(noticeField)}, nil
 }
 
 func (t *transaction) takeMail(record collection.Mail) (collection.Outcome, error) {
@@ -158,15 +158,17 @@ func (t *transaction) takeFromOrganizer(a storage.Account, m received) (collecti
 	if organizer == a.Address || !t.OneOrganizer(m.object) {
 		return collection.WrongSender, nil
 	}
-	if m.notice && m.sender == organizer && t.party(organizer).account.ID != 0 &&
-		t.invites(m.object, a.Address) {
-		return collection.Taken, nil
+	if unnamed, err := t.unnamedRoom(a, m); unnamed || err != nil {
+		return collection.NotInvited, err
 	}
+
 	at, err := t.copyOf(a, m.object)
 	object := Parsed(at.Object)
 	switch {
 	case err != nil:
 		return "", err
+	case t.alreadyApplied(a, object, m):
+		return collection.Taken, nil
 	case object == nil && m.sender != organizer:
 		return collection.OnBehalf, nil
 	case object == nil && m.method == itip.Cancel:
@@ -197,11 +199,32 @@ func (t *transaction) takeFromOrganizer(a storage.Account, m received) (collecti
 	return collection.Taken, t.takeRequest(a, at, next)
 }
 
+// unnamedRoom reports whether a request has reached a room or resource that it does not name, as through a group.
+func (t *transaction) unnamedRoom(a storage.Account, m received) (bool, error) {
+	if m.method != itip.Request || t.invites(m.object, a.Address) {
+		return false, nil
+	}
+	who, err := t.principal(t.ctx, a)
+	return who.Resource != "", err
+}
+
+// alreadyApplied reports whether a local organizer's change has itself written the copy, which may be nil.
+func (t *transaction) alreadyApplied(a storage.Account, object *calendar.Calendar, m received) bool {
+	organizer := t.Organizer(m.object)
+	if m.notice == "" || m.sender != organizer || t.party(organizer).account.ID == 0 {
+		return false
+	}
+
+	mailed := func(e calendar.Event) bool { return e.Get(itip.Received) != nil }
+	return m.notice == noticeToPeople && t.invites(m.object, a.Address) ||
+		t.Organizer(object) == organizer && !slices.ContainsFunc(object.Events(), mailed)
+}
+
 // forOthers reports whether a message uninvites only other attendees (RFC 5546, 3.2.5).
 func (t *transaction) forOthers(a storage.Account, object *calendar.Calendar, m received) bool {
 	e := m.object.Main()
 	return m.method == itip.Cancel && !e.Cancelled() && len(e.Attendees()) > 0 &&
-		t.invites(object, a.Address) && !t.invites(m.object, a.Address)
+		t.invites(object, a.Address) && !t.involves(m.object, a.Address)
 }
 
 // applied returns an attendee's copy, which may be nil for a request, after a message.
@@ -214,7 +237,7 @@ func (t *transaction) applied(
 			return nil, refuse(storage.KindInvalid, err, "delete them in the calendar")
 		}
 	} else if err = checkObject(m.object, calendar.KindEvent); err == nil {
-		next = t.Update(object, m.object, a.Address)
+		next = t.Update(object, t.addressedTo(m.object, a.Address), a.Address)
 	} else {
 		return nil, err
 	}

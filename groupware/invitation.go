@@ -66,12 +66,12 @@ func (o OpenMail) Answer(
 			if err != nil {
 				return err
 			}
-			asked = t.Update(before, request, me)
+			asked = t.Update(before, t.addressedTo(request, me), me)
 			setTrustedSender(asked, t.trustable(m))
 		}
 		answered := asked.Clone()
 		for _, e := range concerned(answered, request) {
-			if !t.SetStatus(e, me, status) { // the invitation went to a group
+			if !t.SetStatus(e, me, status) { // the invitation was passed on
 				e.Invite(mail.Address{Name: u.Account.Name, Address: me}).SetStatus(status)
 			}
 		}
@@ -117,7 +117,7 @@ func concerned(object, request *calendar.Calendar) []calendar.Event {
 // organizer sees. It sends no mail: recall must stop the pending reply, and is called once before
 // anything changes. It returns [ErrChanged] if the event has changed since.
 func (u *User) UndoAnswer(ctx context.Context, a Answered, recall func() error) error {
-	if _, err := u.need(ctx, a.Collection, collection.Own); err != nil {
+	if _, err := u.need(ctx, a.Collection, collection.Write); err != nil {
 		return err
 	}
 	recall = sync.OnceValue(recall)
@@ -129,7 +129,7 @@ func (u *User) UndoAnswer(ctx context.Context, a Answered, recall func() error) 
 		}
 		restored, err := t.restore(at, a.Before)
 		if err == nil {
-			err = t.reply(u.Account, Parsed(at.Object), restored)
+			err = t.reply(t.party(at.in.OwnerAddress).account, Parsed(at.Object), restored)
 		}
 		if err := cmp.Or(t.err, err); err != nil {
 			return err

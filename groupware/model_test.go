@@ -24,7 +24,8 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// TestSchedulingModel has an organizer and four guests on two servers change a series at random.
+// TestSchedulingModel has an organizer, four guests and a group on two servers change a series at random.
+// People join and leave the group meanwhile.
 // TRIVET_SEED is the first seed, and TRIVET_MEETING_RUNS the number of meetings.
 func TestSchedulingModel(t *testing.T) {
 	need.FullRun(t)
@@ -59,18 +60,35 @@ type world struct {
 	users      map[string]*User
 	home       map[string]*storagetest.Fixture
 	travelling []Message // each to one recipient
+	members    []string  // of team
 }
 
 const organizer = "ann@here.example"
 
 var guests = []string{"bob@here.example", "cat@here.example", "yan@far.example", "zoe@far.example"}
 
+// team is a group beside the organizer. Its members are some of mates, of whom the first is a guest too.
+const team = "team@here.example"
+
+var mates = []string{guests[0], "dan@here.example", "eve@here.example"}
+
+// everybody has all who can be invited.
+var everybody = slices.Concat(guests, mates[1:])
+
+func admitAll(context.Context, storage.Account, string) (bool, error) { return true, nil }
+
 func newWorld(t *testing.T) *world {
 	w := &world{users: map[string]*User{}, home: map[string]*storagetest.Fixture{}}
-	for _, addresses := range [][]string{{organizer, guests[0], guests[1]}, guests[2:]} {
+	for _, addresses := range [][]string{{organizer, guests[0], guests[1], mates[1], mates[2]}, guests[2:]} {
 		f := storagetest.NewFixture(t)
-		s := New(Config{Store: f.Store, Logger: slog.New(slog.DiscardHandler), Now: f.Clock.Now,
+		s := New(Config{Store: f.Store, Logger: slog.New(slog.DiscardHandler), Now: f.Clock.Now, Admits: admitAll,
 			Submit: func(_ context.Context, m Message) ([]storage.Delivery, error) {
+				if m.To[0] == team {
+					m.To = w.members
+				}
+				if m.From == organizer && bytes.Contains(m.Text, []byte(mates[1])) {
+					t.Errorf("mail names a member of the group:\n%s", m.Text)
+				}
 				for _, to := range m.To {
 					w.travelling = append(w.travelling, Message{From: m.From, To: []string{to}, Text: m.Text})
 				}
@@ -84,6 +102,8 @@ func newWorld(t *testing.T) *world {
 		}
 		w.servers = append(w.servers, f)
 	}
+
+	w.servers[0].Must(w.servers[0].CreateGroup(t.Context(), storage.Group{Address: team, Owner: organizer}))
 	return w
 }
 
@@ -115,19 +135,23 @@ func (m *model) run() {
 	m.must(err)
 	lines := []string{"UID:" + m.uid, "DTSTART;TZID=Europe/Berlin:20300311T100000", "DURATION:PT1H",
 		"RRULE:FREQ=WEEKLY;COUNT=4", "LOCATION:Attic", "ORGANIZER:mailto:" + organizer}
-	for _, guest := range guests[1:] {
+	for _, guest := range append([]string{team}, guests[1:]...) {
 		lines = append(lines, "ATTENDEE:mailto:"+guest)
 	}
+	m.setMembers(mates[:2])
 	_, err = ann.Put(ctx, c.ID, m.uid, event("", lines...), Condition{})
 	m.must(err)
 	for step := range 24 {
 		for _, f := range m.servers {
 			f.Clock.Advance(time.Minute)
 		}
-		if m.random.IntN(5) < 3 {
+		switch n := m.random.IntN(7); {
+		case n < 3:
 			m.organize(step)
-		} else {
-			m.attend(pick(m, guests))
+		case n < 6:
+			m.attend(pick(m, everybody))
+		default:
+			m.setMembers(slices.DeleteFunc(slices.Clone(mates), func(string) bool { return m.random.IntN(3) == 0 }))
 		}
 		if m.post == prompt || step%8 == 7 {
 			m.deliver(len(m.travelling))
@@ -139,6 +163,23 @@ func (m *model) run() {
 			return
 		}
 	}
+
+	m.must(ann.Delete(ctx, c.ID, m.uid, Condition{}))
+	for _, who := range mates {
+		if _, left := m.open(who); len(m.instances(left)) > 0 {
+			m.t.Errorf("%s has the meeting after its end:\n%s", who, left.Bytes())
+		}
+	}
+	m.travelling = nil
+}
+
+// setMembers changes the group, which always has the organizer too.
+func (m *model) setMembers(members []string) {
+	m.note("members:", members)
+	m.members = members
+	m.must(m.home[organizer].SetGroup(m.t.Context(),
+		storage.Group{Address: team, Owner: organizer, Members: append([]string{organizer}, members...)}))
+	m.must(m.users[organizer].service.FollowGroups(m.t.Context()))
 }
 
 // deliver lets up to n messages arrive.
@@ -205,7 +246,7 @@ func (m *model) organize(step int) {
 	if ids := slices.Sorted(maps.Keys(m.instances(c))); len(ids) > 0 && m.random.IntN(2) == 0 {
 		id = pick(m, ids)
 	}
-	e, guest := c.Detach(id), pick(m, guests)
+	e, guest := c.Detach(id), pick(m, append([]string{team}, guests...))
 	do := pick(m, []string{"room", "room", "move", "guest", "guest", "end", "delete", "restore",
 		"cancel", "bump"})
 	m.note(m.servers[0].Clock.Now().Format("15:04"), "organizer:", do, id, guest)
@@ -291,6 +332,9 @@ func (m *model) attend(guest string) {
 	}
 	for _, e := range c.Events() {
 		e.Set("SEQUENCE", strconv.Itoa(e.Sequence()+3))
+		for _, p := range e.Attendees() {
+			p.SetParam(groupParam)
+		}
 		e.Remove("X-TRIVET-DTSTAMP", "X-TRIVET-DELETED", "X-TRIVET-COMPLETE")
 	}
 	m.save(guest, o, c)
@@ -305,13 +349,19 @@ func (m *model) attendee(e calendar.Event, guest string) calendar.Person {
 	return calendar.Person{}
 }
 
+// isInvited reports whether the organizer's event names somebody, or the group while they are in it.
+func (m *model) isInvited(e calendar.Event, who string) bool {
+	own := m.attendee(e, who)
+	return own.Property != nil && !viaGroup(own) || m.attendee(e, team).Property != nil && slices.Contains(m.members, who)
+}
+
 // compare checks that each guest has exactly the instances that they are invited to, and that the
 // organizer has their answers. If mail is late, a guest may have been asked again for an answer that
 // the organizer has; if it overtakes other mail, answers are not compared.
 func (m *model) compare() {
 	_, hers := m.open(organizer)
 	all := m.instances(hers)
-	for _, guest := range guests {
+	for _, guest := range everybody {
 		_, theirs := m.open(guest)
 		seen, exact := m.instances(theirs), m.post == prompt || m.home[guest] == m.home[organizer]
 		fail := func(id string, problem ...any) {
@@ -319,12 +369,15 @@ func (m *model) compare() {
 				m.t.Errorf("%s, %s: %v\n%s\n%s", guest, id, problem, hers.Bytes(), theirs.Bytes())
 			}
 		}
+		if theirs != nil && guest != mates[1] && bytes.Contains(theirs.Bytes(), []byte(mates[1])) {
+			fail("", "sees a member of the group")
+		}
 		for id, want := range all {
 			invited, got := m.attendee(want.Event, guest), seen[id]
 			delete(seen, id)
 			switch deleted := m.deleted[[2]string{guest, id}]; {
 			case deleted && m.post == shuffled && !exact:
-			case invited.Property == nil:
+			case !m.isInvited(want.Event, guest):
 				if got.ID != "" {
 					fail(id, "is not invited")
 				}

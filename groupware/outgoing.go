@@ -15,16 +15,25 @@ const recipientsPerMessage = 50
 // noticeField marks the calendar in a message whose recipients' copies are already up to date.
 const noticeField = "X-TRIVET-NOTICE"
 
+// The values of noticeField. Mail to a group is also the invitation of its members on other servers.
+const (
+	noticeToPeople = "TRUE"
+	noticeToGroup  = "GROUP"
+)
+
 // Message is mail that scheduling sends in a user's name.
 type Message struct {
 	Account storage.Account
 	From    string
 	To      []string
 	Text    []byte
+	// FollowsUp asks groups to take it whatever their rules for senders say, because their members have the meeting.
+	FollowsUp bool
 }
 
 // mail adds a scheduling message (RFC 6047) to the transaction.
-func (t *transaction) mail(a storage.Account, from string, to []string, c itip.Mail) error {
+func (t *transaction) mail(envelope Message, c itip.Mail) error {
+	a, from := envelope.Account, envelope.From
 	if t.Identify(from) != a.Address {
 		from = a.Address
 	}
@@ -34,22 +43,30 @@ func (t *transaction) mail(a storage.Account, from string, to []string, c itip.M
 		From: mail.Address{Name: a.Name, Address: from}, Subject: subject, Date: t.Now,
 		Body: compose.Alternative(compose.Text(text), compose.Calendar(c.Method(), c.Bytes())),
 	}
-	if c.Get(noticeField) != nil {
+	if c.Text(noticeField) == noticeToPeople {
 		m.AutoSubmitted = "auto-generated"
 	}
-	for some := range slices.Chunk(to, recipientsPerMessage) {
+	for some := range slices.Chunk(envelope.To, recipientsPerMessage) {
 		m.To, m.ID = compose.Addresses(some...), compose.NewID(from)
 		text, err := m.Bytes()
 		if err != nil {
 			return &storage.Error{Op: "notify the attendees", Kind: storage.KindInvalid, Err: err}
 		}
-		deliveries, err := t.cfg.Submit(t.ctx, Message{a, from, some, text})
+		deliveries, err := t.cfg.Submit(t.ctx, Message{a, from, some, text, envelope.FollowsUp})
 		if err != nil {
 			return err
 		}
 		t.change.Mail = append(t.change.Mail, deliveries...)
 	}
 	return nil
+}
+
+// withdrawMail drops the deliveries from the first on.
+func (t *transaction) withdrawMail(first int) {
+	for _, d := range t.change.Mail[first:] {
+		d.Content.Close()
+	}
+	t.change.Mail = t.change.Mail[:first]
 }
 
 // notify mails local attendees about a change to their copies. The change does not depend on it,
@@ -59,9 +76,9 @@ func (t *transaction) notify(a storage.Account, from string, to []string, c itip
 		return
 	}
 	c.Calendar = c.Clone()
-	c.Set(noticeField, "TRUE")
+	c.Set(noticeField, noticeToPeople)
 	first := len(t.change.Mail)
-	if err := t.mail(a, from, to, c); err != nil {
+	if err := t.mail(Message{Account: a, From: from, To: to}, c); err != nil {
 		t.cfg.Logger.Warn("cannot notify local attendees", "organizer", a.Address, "error", err)
 	}
 	for i := range t.change.Mail[first:] {

@@ -13,6 +13,10 @@ import (
 
 // reply sends the organizer the response implied by an attendee's change.
 func (t *transaction) reply(attendee storage.Account, before, after *calendar.Calendar) error {
+	if after == nil && t.unknownToOrganizer(before, attendee.Address) {
+		return nil
+	}
+
 	answer, err := t.Answer(before, after, attendee.Address)
 	if err != nil {
 		return refuse(storage.KindInvalid, err, "delete fewer instances, or the whole series")
@@ -36,8 +40,17 @@ func (t *transaction) reply(attendee storage.Account, before, after *calendar.Ca
 	if t.postReply != nil {
 		return t.postReply(answer)
 	}
-	return t.mail(attendee, answer.Main().Attendees()[0].Address(), []string{address},
+	return t.mail(Message{Account: attendee, From: answer.Main().Attendees()[0].Address(), To: []string{address}},
 		itip.Mail{Calendar: answer})
+}
+
+// unknownToOrganizer reports whether somebody is in a group that another server has invited, and has not answered.
+// Deleting such an invitation must not reveal the member.
+func (t *transaction) unknownToOrganizer(c *calendar.Calendar, who string) bool {
+	return t.party(t.Organizer(c)).account.ID == 0 && !slices.ContainsFunc(c.Events(), func(e calendar.Event) bool {
+		own, _ := t.Attendee(e, who)
+		return !viaGroup(own) || own.Status() != calendar.NeedsAction
+	})
 }
 
 // takeReply records a response in the organizer's event and in the other local attendees' copies.
@@ -49,32 +62,45 @@ func (t *transaction) takeReply(
 		return collection.NoEvent, err
 	}
 	object := Parsed(found[0].Object)
-	switch {
-	case t.Organizer(object) != organizer.Address || who == organizer.Address:
+	if t.Organizer(object) != organizer.Address || who == organizer.Address {
 		return collection.NoEvent, nil
-	case !t.invites(object, who) || !t.invites(answer, who):
+	}
+
+	stored := object.Clone()
+	t.expand(object, func(group string) []string { return append(t.answeredThrough(group, stored), t.only(who)(group)...) }, nil)
+	if !t.invites(object, who) || !t.invites(answer, who) {
 		return collection.NotInvited, nil
 	}
+
 	switch taken, err := t.TakeReply(object, answer, who); {
 	case err != nil:
 		return collection.TooMany, nil
 	case !taken:
 		return collection.Outdated, nil
 	}
+
+	collapse(object)
 	if kept, err := t.putIfFits(found[0], object, true); !kept {
 		return collection.OverQuota, err
 	}
-	if fanOut(object) > maxFanOut {
-		return collection.Taken, nil
+	return collection.Taken, t.spreadAnswer(organizer, object, who)
+}
+
+// spreadAnswer shows a response in the other local attendees' copies. They do not see a member's.
+func (t *transaction) spreadAnswer(organizer storage.Account, object *calendar.Calendar, who string) error {
+	if fanOut(object) > maxFanOut || !t.invites(t.shownTo(object, ""), who) {
+		return nil
 	}
-	m := meeting{transaction: t, organizer: organizer}
+
+	m, err := t.newMeeting(organizer, object, object)
+	object = t.expanded(object, m.audience.before)
 	for _, message := range t.Messages(object, object) {
 		message.News = false // an imported meeting may still have SCHEDULE-FORCE-SEND
 		message.To = slices.DeleteFunc(message.To,
 			func(a string) bool { return t.Identify(a) == who })
 		err = cmp.Or(err, m.send(message))
 	}
-	return collection.Taken, err
+	return err
 }
 
 func (t *transaction) invites(c *calendar.Calendar, who string) bool {

@@ -115,7 +115,7 @@ func (o OpenMail) DeclineProposal(ctx context.Context) error {
 		e.Stamp(t.Now)
 		answer.Set("METHOD", itip.DeclineCounter)
 		answer.AddZonesOf(object)
-		return t.mail(u.Account, e.Organizer().Address(), []string{who[0].Address()},
+		return t.mail(Message{Account: u.Account, From: e.Organizer().Address(), To: []string{who[0].Address()}},
 			itip.Mail{Calendar: answer})
 	})
 }

@@ -24,6 +24,8 @@ func (u *User) schedule(t *transaction, at placed, after *calendar.Calendar, con
 	if t.Organizer(before)+t.Organizer(after) == "" {
 		return nil
 	}
+	t.keepGroupMarks(before, after)
+
 	owner, uid := t.party(at.in.OwnerAddress).account, cmp.Or(after, before).Main().Text("UID")
 	others, err := t.copies(t.ctx, owner.ID, uid)
 	others = slices.DeleteFunc(others, func(o placed) bool { return o.ID == at.ID })
@@ -131,8 +133,11 @@ func (t *transaction) handOver(owner storage.Account, before, heir *calendar.Cal
 	if t.Organizer(before) != owner.Address || max(fanOut(before), fanOut(heir)) > maxFanOut {
 		return nil
 	}
-	m := meeting{transaction: t, organizer: owner, failed: map[string]bool{}}
-	for _, message := range t.Messages(before, heir) {
+	m, err := t.newMeeting(owner, before, heir)
+	if err != nil {
+		return err
+	}
+	for _, message := range t.Messages(t.expanded(before, m.audience.before), t.expanded(heir, m.audience.after)) {
 		if message.Method() == itip.Cancel && message.News {
 			err = cmp.Or(err, m.send(message))
 		}
@@ -150,99 +155,6 @@ func (t *transaction) organizeFor(owner, user storage.Account, meeting *calendar
 		e.SetOrganizer(mail.Address{Name: owner.Name, Address: owner.Address}).
 			SetParam("SENT-BY", "mailto:"+user.Address)
 	}
-}
-
-// meeting holds the state for delivering an organizer's change to the attendees.
-type meeting struct {
-	*transaction
-	organizer storage.Account
-	booked    map[string]string // the answers of rooms and resources
-	failed    map[string]bool   // attendees who cannot be reached
-}
-
-func (t *transaction) organize(organizer storage.Account, before, after *calendar.Calendar) error {
-	if fanOut(after) > maxFanOut {
-		return refuse(storage.KindInvalid, ErrAttendees, "remove attachments, or invite a group")
-	}
-	if after != nil && !t.OneOrganizer(after) {
-		return refuse(storage.KindInvalid, ErrOrganizer, "")
-	}
-	if fanOut(before) > maxFanOut { // the event was imported, and nobody was invited from here
-		before = nil
-	}
-	m := meeting{t, organizer, map[string]string{}, map[string]bool{}}
-	if after != nil {
-		t.Revise(before, after)
-	}
-	messages := t.Messages(before, after)
-	if err := m.bookResources(messages, after); err != nil {
-		return err
-	}
-	if len(m.booked) > 0 {
-		messages = t.Messages(before, after)
-	}
-	for _, message := range messages {
-		if err := m.send(message); err != nil {
-			return err
-		}
-	}
-	m.noteFailures(after)
-	return nil
-}
-
-func fanOut(c *calendar.Calendar) int {
-	addresses := map[string]bool{}
-	for _, e := range c.Index() {
-		for _, p := range e.Attendees() {
-			addresses[p.Value] = true
-		}
-	}
-	if len(addresses) == 0 {
-		return 0
-	}
-	return len(addresses) * len(c.Bytes())
-}
-
-// send updates the copies of local attendees, and mails all who have news.
-func (m meeting) send(message *itip.Message) error {
-	var byMail, updated []string
-	for _, address := range message.To {
-		to, has, err := m.party(address), false, error(nil)
-		if to.account.ID != 0 {
-			if has, err = m.updateCopy(to.account, message); err != nil {
-				return err
-			}
-		}
-		switch {
-		case !message.News:
-		case has:
-			who, err := m.principal(m.ctx, to.account)
-			if err != nil {
-				return err
-			}
-			if who.Resource == "" && to.reachable {
-				updated = append(updated, address)
-			}
-		case to.reachable:
-			byMail = append(byMail, address)
-		default:
-			m.failed[m.Identify(address)] = true
-		}
-	}
-	if len(byMail)+len(updated) == 0 {
-		return nil
-	}
-	for _, part := range m.Mails(message) {
-		if m.isOver(part.Calendar) && m.wasOver(part.Before) {
-			continue
-		}
-		from := part.Main().Organizer().Address()
-		if err := m.mail(m.organizer, from, byMail, part); err != nil {
-			return err
-		}
-		m.notify(m.organizer, from, updated, part)
-	}
-	return nil
 }
 
 // wasOver reports whether the previous version of an event, if any, had no instance ahead.
@@ -266,7 +178,7 @@ func (m meeting) updateCopy(to storage.Account, message *itip.Message) (bool, er
 	case object == nil && (!message.News || message.Method() == itip.Cancel):
 		return false, nil
 	case message.Method() == itip.Cancel:
-		if m.TakeCancel(object, unstamped(message.Calendar)) != nil {
+		if m.TakeCancel(object, unstamped(m.shownTo(message.Calendar, to.Address))) != nil {
 			return false, nil // fall back to mail
 		}
 	default:
@@ -275,7 +187,7 @@ func (m meeting) updateCopy(to storage.Account, message *itip.Message) (bool, er
 				return false, err // an unknown local sender must use mail, which has limits
 			}
 		}
-		object = m.Copy(object, message.Calendar, to.Address)
+		object = m.Copy(object, m.shownTo(message.Calendar, to.Address), to.Address)
 		setTrustedSender(object, "")
 		m.answerAll(object, to.Address, m.booked[to.Address])
 	}

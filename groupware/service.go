@@ -27,6 +27,8 @@ type Config struct {
 	Now    func() time.Time
 	// Submit turns a user's message into deliveries, as submission does, without storing them.
 	Submit func(context.Context, Message) ([]storage.Delivery, error)
+	// Admits reports whether an account may send to a group. If it is nil, groups are invited only by mail.
+	Admits func(ctx context.Context, a storage.Account, group string) (bool, error)
 	// Translate returns a catalogue text in an account's language. If it is nil, a mail's subject
 	// is just the event's title.
 	Translate func(ctx context.Context, account int64, key string) string
@@ -85,6 +87,8 @@ func (u *User) audited(operation string, c Collection, err error) error {
 type party struct {
 	account   storage.Account // the local account that solely owns the address, or zero
 	reachable bool            // mail to it would be accepted
+	group     string          // the group that it names, or empty
+	leaves    bool            // mail to it goes to another server too
 }
 
 func (s *Service) resolve(ctx context.Context, address string) (p party, err error) {
@@ -94,6 +98,10 @@ func (s *Service) resolve(ctx context.Context, address string) (p party, err err
 	}
 	const invitation = 64 << 10 // bytes
 	p.reachable = (!r.Local || r.Known()) && !r.Full(invitation)
+	_, p.leaves = r.Route.Ends()
+	if p.group = r.Route.Group(); p.group != "" {
+		return p, err
+	}
 	if len(r.Owners) == 1 && len(r.Groups) == 0 {
 		p.account, err = s.cfg.Store.Account(ctx, r.Owners[0])
 	} else if len(r.Owners) > 0 { // an account that forwards to a group still owns its address

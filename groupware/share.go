@@ -21,7 +21,7 @@ func (u *User) Shares(ctx context.Context, id int64) ([]collection.Share, error)
 	return u.store.Shares(ctx, id)
 }
 
-// Share grants an account, or the owner's whole domain, access to a collection. None revokes it.
+// Share grants an account, a group of the owner's domain or that whole domain access to a collection. None revokes it.
 func (u *User) Share(
 	ctx context.Context, id int64, grantee string, access collection.Access,
 ) error {
@@ -32,7 +32,10 @@ func (u *User) Share(
 	if grantee = strings.TrimPrefix(grantee, "@"); strings.Contains(grantee, "@") {
 		var p party
 		p, err = u.service.resolve(ctx, grantee)
-		grantee = cmp.Or(p.account.Address, strings.ToValidUTF8(grantee, "?"))
+		grantee = cmp.Or(p.account.Address, p.group, strings.ToValidUTF8(grantee, "?"))
+		if p.group != "" && access != collection.None {
+			err = u.checkGroup(c, p.group)
+		}
 	} else if grantee, err = storage.CanonicalDomain(grantee); err == nil &&
 		grantee != textutil.DomainOf(c.OwnerAddress) && access != collection.None {
 		err = denied("share with an account, or with the owner's domain")
@@ -44,6 +47,17 @@ func (u *User) Share(
 	return u.audited("share", c, u.store.SetShare(ctx, id, share))
 }
 
+// checkGroup returns an error if a collection cannot be shared with a group.
+func (u *User) checkGroup(c Collection, group string) error {
+	switch {
+	case !u.store.KnowsTeams():
+		return invalid("upgrade all nodes before you share with a group")
+	case textutil.DomainOf(group) != textutil.DomainOf(c.OwnerAddress):
+		return denied("share with a group of the owner's domain")
+	}
+	return nil
+}
+
 func (u *User) leave(ctx context.Context, c Collection) error {
 	if c.ID == DirectoryID {
 		return errDirectory()
@@ -52,6 +66,13 @@ func (u *User) leave(ctx context.Context, c Collection) error {
 	toDomain := func(s collection.Share) bool { return s.Grantee == textutil.DomainOf(u.Account.Address) }
 	if err != nil || slices.ContainsFunc(shares, toDomain) {
 		return cmp.Or(err, denied("it is shared with the whole domain; hide it instead"))
+	}
+
+	groups, groupsErr := u.service.cfg.Store.People.GroupsOf(ctx, u.Account.Address)
+	toGroup := func(s collection.Share) bool { return slices.Contains(groups, s.Grantee) }
+	toUser := func(s collection.Share) bool { return s.Grantee == u.Account.Address }
+	if groupsErr != nil || slices.ContainsFunc(shares, toGroup) || !slices.ContainsFunc(shares, toUser) {
+		return cmp.Or(groupsErr, denied("you have it through a group or a shared mailbox; hide it instead"))
 	}
 	return u.store.SetShare(ctx, c.ID, collection.Share{Grantee: u.Account.Address})
 }

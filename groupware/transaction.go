@@ -20,11 +20,12 @@ type people struct {
 	*Service
 	ctx     context.Context
 	parties map[string]party
-	err     error // error of the first failed lookup
+	groups  map[string][]string // see members
+	err     error               // error of the first failed lookup
 }
 
 func (s *Service) newPeople(ctx context.Context) *people {
-	p := &people{Service: s, ctx: ctx, parties: map[string]party{}}
+	p := &people{Service: s, ctx: ctx, parties: map[string]party{}, groups: map[string][]string{}}
 	p.Scheduler = itip.Scheduler{Now: s.cfg.Now(), Identify: func(address string) string {
 		return cmp.Or(p.party(address).account.Address, address)
 	}}
@@ -66,6 +67,7 @@ func (p *people) status(e calendar.Event, who string) (status string, invited bo
 type transaction struct {
 	*people
 	change collection.Change
+	silent bool // no mail is sent
 	// postReply, if not nil, receives an attendee's reply instead of its being mailed with the
 	// change.
 	postReply func(*calendar.Calendar) error
@@ -82,9 +84,7 @@ func (s *Service) transact(ctx context.Context, plan func(*transaction) error) e
 			len(c.Puts)+len(c.Settled)+len(c.Adopted)+len(c.Mail) > 0 {
 			err = s.store.Commit(ctx, c)
 		}
-		for _, d := range c.Mail {
-			d.Content.Close()
-		}
+		t.withdrawMail(0)
 		if !errors.Is(err, collection.ErrConflict) {
 			return err
 		}

@@ -64,6 +64,7 @@ func (s *Service) summarize(c Collection, data []byte) (collection.Summary, erro
 	sum := collection.Summary{UID: main.Text("UID"), First: first.Unix(), Last: last.Unix(),
 		Private: object.Private(), Title: title(main.Text("SUMMARY"))}
 	if !c.Subscribed {
+		sum.Addresses = summarizeGroups(object)
 		sum.Alarm = nextAlarm(object, s.cfg.Now().In(Zone(c)), sum.Last)
 	}
 	return sum, nil

@@ -55,7 +55,7 @@ func (s Scheduler) Answer(
 		old, _ := s.Attendee(index.For(id), who)
 		// The organizer would take a new answer to the series for an exception that is not repeated.
 		news := status != old.Status() || was != is && status != is
-		if !invited || !news || e.Cancelled() || !byServer(e.Organizer()) {
+		if !invited || !news || e.Cancelled() || !ByServer(e.Organizer()) {
 			return
 		}
 		answer := reply.AddReply(e, p.Mailbox(), status)

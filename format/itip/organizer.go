@@ -48,7 +48,7 @@ func (s Scheduler) guests(c *calendar.Calendar) map[string]guest {
 				g = guest{address: p.Address(), events: map[string]bool{}}
 			}
 			g.events[id] = true
-			g.byClient = g.byClient || !byServer(p)
+			g.byClient = g.byClient || !ByServer(p)
 			g.forced = g.forced || p.Param("SCHEDULE-FORCE-SEND") != ""
 			all[who] = g
 		}

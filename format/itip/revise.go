@@ -50,7 +50,7 @@ func (s Scheduler) Revise(before, after *calendar.Calendar) {
 func (s Scheduler) askAgain(e calendar.Event, organizer string) {
 	e.Remove(asked)
 	for _, p := range e.Attendees() {
-		if byServer(p) && s.Identify(p.Address()) != organizer {
+		if ByServer(p) && s.Identify(p.Address()) != organizer {
 			p.SetStatus(calendar.NeedsAction)
 		}
 	}
@@ -73,7 +73,7 @@ func (s Scheduler) lacksGuest(a, b calendar.Index) bool {
 		}
 		has := s.attendees(b.For(id))
 		for who, p := range s.attendees(a.For(id)) {
-			if byServer(p) && has[who].Property == nil {
+			if ByServer(p) && has[who].Property == nil {
 				return true
 			}
 		}

@@ -112,7 +112,7 @@ func (s Scheduler) KeepAnswers(stored, written *calendar.Calendar, writer string
 		}
 		for _, p := range e.Attendees() {
 			who := s.Identify(p.Address())
-			if last, known := answers[who]; known && who != writer && byServer(p) {
+			if last, known := answers[who]; known && who != writer && ByServer(p) {
 				p.SetStatus(last.Status())
 				p.SetParam(Received, last.Param(Received))
 			}
@@ -126,8 +126,8 @@ func onlyAnswers(master, e calendar.Event) bool {
 	return master.Exists() && !moved(master, e) && content(master) == content(e)
 }
 
-// byServer reports whether the server is responsible for sending messages to p (SCHEDULE-AGENT).
-func byServer(p calendar.Person) bool {
+// ByServer reports whether the server is responsible for sending messages to p (SCHEDULE-AGENT).
+func ByServer(p calendar.Person) bool {
 	agent := p.Param("SCHEDULE-AGENT")
 	return p.Address() != "" && (agent == "" || strings.EqualFold(agent, "SERVER"))
 }

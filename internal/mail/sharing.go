@@ -118,12 +118,12 @@ func (u *User) Share(ctx context.Context, g Grant) error {
 	return nil
 }
 
-// setDelegate writes only if something changes, so that mailboxes can be shared in a cluster whose
+// setDelegate revokes only what exists, so that mailboxes can be shared in a cluster whose
 // feature level has no delegates.
 func (s *Service) setDelegate(ctx context.Context, account, delegate int64, allowed bool) error {
 	all, err := s.store.MailDelegates(ctx, account)
 	current := slices.ContainsFunc(all, func(c storage.Colleague) bool { return c.ID == delegate })
-	if err != nil || current == allowed {
+	if err != nil || !current && !allowed {
 		return err
 	}
 	return s.store.SetMailDelegate(ctx, account, delegate, allowed)

@@ -58,14 +58,14 @@ func logReplacement(t *engine.Tx, collection, before, after int64) (err error) {
 	return err
 }
 
-// logRemoval logs the end of a book's cards. More than the log keeps leave no valid Mark anyway.
-func logRemoval(t *engine.Tx, collection int64) error {
+// logAllCards logs that a book's cards come or go. More than the log keeps leave no valid Mark anyway.
+func logAllCards(t *engine.Tx, collection int64, come bool) error {
 	ids, err := t.DB.Integers("SELECT id FROM collection_object WHERE collection_id = ? ORDER BY name LIMIT ?",
 		collection, cardLogSize+1)
 	if err != nil {
 		return err
 	}
-	return applyEach(t, ids, func(t *engine.Tx, id int64) error { return logCard(t, collection, id, true, false) })
+	return applyEach(t, ids, func(t *engine.Tx, id int64) error { return logCard(t, collection, id, !come, come) })
 }
 
 // restartCardLogs invalidates all marks: each log gets one empty entry that is not the first.

@@ -103,7 +103,11 @@ func (s *Store) Commit(ctx context.Context, c Change) (err error) {
 	if b.Mail, err = s.queue.Batch(ctx, c.Mail); err != nil {
 		return err
 	}
-	err = s.engine.Decide(ctx, b.kind(), b)
+	return conflictIn(s.engine.Decide(ctx, b.kind(), b))
+}
+
+// conflictIn turns the refusal of a command that was computed from old data into [ErrConflict].
+func conflictIn(err error) error {
 	if refused, ok := errors.AsType[*engine.Error](err); ok && refused.Op == opConflict {
 		return &engine.Error{Op: "save", Kind: engine.KindExists, Err: ErrConflict}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/storage/membership"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -80,16 +81,28 @@ func (c Collection) Writable() bool { return c.Access >= Write && !c.Subscribed 
 const (
 	selectCollection = `SELECT c.id, c.account_id, a.address, c.kind, c.slug, c.modseq, c.objects,
 		c.size, c.source, c.problem, c.link, c.fetched, `
-	// visibleTo finds the collections of the account ?1, and those that are shared with it.
-	visibleTo = selectCollection + `max(v.access) FROM (
-		SELECT id, 4 AS access FROM collection WHERE account_id = ?1
-		UNION ALL SELECT collection_id, access FROM collection_share
-		WHERE grantee IN (?1, (SELECT domain_id FROM account WHERE id = ?1))) v
-		CROSS JOIN collection c ON c.id = v.id CROSS JOIN account a ON a.id = c.account_id `
 	ownFirst = "GROUP BY c.id ORDER BY c.account_id <> ?1, c.id"
 
 	asOwner = selectCollection + "4 FROM collection c CROSS JOIN account a ON a.id = c.account_id "
 )
+
+// visibleTo finds the collections of the account ?1, those that are shared with it, its domain or its groups, and
+// the calendars that get the invitations of the accounts whose delegate it is.
+var visibleTo = membership.Around("(SELECT address FROM account WHERE id = ?1)") + selectCollection + fmt.Sprintf(`max(v.access) FROM (
+	SELECT id, %d AS access FROM collection WHERE account_id = ?1
+	UNION ALL SELECT collection_id, access FROM collection_share WHERE grantee IN (SELECT ?1
+		UNION ALL SELECT domain_id FROM account WHERE id = ?1
+		UNION ALL SELECT id FROM around JOIN mail_group USING (address))
+	UNION ALL SELECT c.id, %d FROM mail_delegate d CROSS JOIN account a ON a.id = d.account_id
+		CROSS JOIN collection main ON main.account_id = a.id AND main.slug = '%s' AND main.kind = %d
+		CROSS JOIN collection c ON c.account_id = a.id AND c.kind = main.kind AND c.slug IN (main.slug,
+			(SELECT value FROM collection_property WHERE collection_id = main.id AND account_id = a.id AND name = '%s'))
+		WHERE d.delegate_id = ?1 AND d.calendar AND NOT a.disabled) v
+	CROSS JOIN collection c ON c.id = v.id CROSS JOIN account a ON a.id = c.account_id `,
+	Own, Write, MainCalendar, Events, PropertyInvitations)
+
+// MainCalendar is the slug of an account's default calendar.
+const MainCalendar = "calendar"
 
 func scanCollection(st *sqlite.Stmt) Collection {
 	c := Collection{ID: st.ColumnInt64(0), Owner: st.ColumnInt64(1), OwnerAddress: st.ColumnText(2),
@@ -204,11 +217,14 @@ func applyCreate(t *engine.Tx, b Creation) (any, error) {
 	if err != nil || n == 0 {
 		return nil, cmp.Or(err, error(engine.Fail(op, engine.KindExists, "")))
 	}
-	if err := atMost(t, MaxCollections, "calendars and address books",
-		"SELECT count(*) FROM collection WHERE account_id = ?", b.Owner); err != nil {
+	if err := checkCount(t, b.Owner); err != nil {
 		return nil, err
 	}
 	return id, setProperties(t, id, b.Owner, b.Properties)
+}
+
+func checkCount(t *engine.Tx, account int64) error {
+	return atMost(t, MaxCollections, "calendars and address books", "SELECT count(*) FROM collection WHERE account_id = ?", account)
 }
 
 // atMost rejects the command if a query's count exceeds limit.
@@ -310,7 +326,7 @@ func applyRemove(t *engine.Tx, b removal) (any, error) {
 	if err := t.RefuseIf(errRetained(), held+" WHERE c.id = ?", b.ID); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(touch(t, b.ID), logRemoval(t, b.ID)); err != nil {
+	if err := cmp.Or(touch(t, b.ID), logAllCards(t, b.ID, false)); err != nil {
 		return nil, err
 	}
 	return nil, remove(t, "id", b.ID)

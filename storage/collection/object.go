@@ -33,7 +33,7 @@ type Summary struct {
 	Alarm     int64  `cbor:"4,keyasint,omitempty"` // when to look for reminders; 0: never
 	Private   bool   `cbor:"5,keyasint,omitempty"`
 	Title     string `cbor:"6,keyasint,omitempty"` // for a card, the name
-	Addresses string `cbor:"7,keyasint,omitempty"` // a card's email addresses: lower case, space-separated
+	Addresses string `cbor:"7,keyasint,omitempty"` // a card's email addresses: lower case, space-separated; see also [GroupsPrefix]
 }
 
 // Object is an event with all its instances, a task or a card.

@@ -51,6 +51,7 @@ var kindChange = engine.Declare(&commands, 324, applyChange).Since(6)
 var kindSetAlarms = engine.Declare(&commands, 325, applySetAlarms).Since(6).Freeing()
 var kindForget = engine.Declare(&commands, 326, applyForget).Since(6).Freeing()
 var kindDelete = engine.Declare(&commands, 327, applyChange).Since(6).Freeing()
+var kindHandOver = engine.Declare(&commands, 1120, applyHandOver).Since(teamLevel)
 
 func readAll[T any](
 	ctx context.Context, s *Store, scan func(*sqlite.Stmt) T, sql string, args ...any,

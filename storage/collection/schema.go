@@ -17,7 +17,7 @@ var schema = []engine.Step{
 		`CREATE TABLE collection_property (collection_id INTEGER NOT NULL,
 		account_id INTEGER NOT NULL, name TEXT NOT NULL, value TEXT NOT NULL,
 		PRIMARY KEY (collection_id, account_id, name)) STRICT, WITHOUT ROWID`,
-		// grantee is the id of an account or of a domain.
+		// grantee is the id of an account, a group or a domain.
 		`CREATE TABLE collection_share (collection_id INTEGER NOT NULL, grantee INTEGER NOT NULL,
 		access INTEGER NOT NULL, PRIMARY KEY (collection_id, grantee)) STRICT, WITHOUT ROWID`,
 		`CREATE INDEX collection_share_grantee ON collection_share (grantee)`,
@@ -53,6 +53,9 @@ var schema = []engine.Step{
 		time INTEGER NOT NULL, book INTEGER NOT NULL, card INTEGER NOT NULL, existed INTEGER NOT NULL,
 		remains INTEGER NOT NULL, PRIMARY KEY (account_id, number)) STRICT, WITHOUT ROWID`,
 	}},
+	{Version: 52, Piece: 2, SQL: []string{
+		`CREATE INDEX collection_object_groups ON collection_object (last, addresses, collection_id) WHERE ` + invitesGroups,
+	}},
 }
 
 var tables = []engine.Table{
@@ -61,7 +64,7 @@ var tables = []engine.Table{
 	{Rank: 121, Name: "collection_property", Key: "collection_id, account_id, name",
 		OfAccount: true},
 	{Rank: 122, Name: "collection_share", Key: "collection_id, grantee",
-		Refers: map[string]string{"grantee": "account domain"},
+		Refers: map[string]string{"grantee": "account domain mail_group"}, Mentions: groupMentions,
 		Export: `SELECT s.* FROM collection_share s JOIN collection c ON c.id = s.collection_id
 			WHERE ? IN (c.account_id, s.grantee)`},
 	{Rank: 123, Name: "collection_object", Key: "id", Bulk: true, Unpack: decompress,

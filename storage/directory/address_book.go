@@ -6,6 +6,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/storage/membership"
 	"trivet/storage/engine"
 )
 
@@ -39,7 +40,7 @@ type Entry struct {
 // selectEntries lists the domain ?1 for the account with the address ?2. The table "own" has that
 // address, and the aliases and groups that lead to it.
 const selectEntries = `WITH RECURSIVE own(address) AS (SELECT ?2
-		UNION SELECT wildcard FROM (` + wildcardMembers + `) WHERE address = ?2
+		UNION SELECT wildcard FROM (` + membership.Wildcard + `) WHERE address = ?2
 		UNION SELECT a.address FROM own JOIN alias_target t ON t.target = own.address
 			JOIN alias a ON a.id = t.alias_id
 		UNION SELECT g.address FROM own JOIN mail_group g ON g.domain_id = ?1

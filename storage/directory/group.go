@@ -10,6 +10,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/base/printable"
+	"trivet/internal/storage/membership"
 	"trivet/storage/engine"
 )
 
@@ -268,19 +269,9 @@ func applyRemoveGroup(t *engine.Tx, b Named) (any, error) {
 // GroupLinkLevel is the first feature level at which members can unsubscribe by a link.
 const GroupLinkLevel = 5
 
-// groupsWithin is an SQL prefix that selects a group and its nested groups.
-const groupsWithin = `WITH RECURSIVE within(id) AS (
-	SELECT id FROM mail_group WHERE address = ?1
-	UNION SELECT g.id FROM within w JOIN mail_group_member m ON m.group_id = w.id
-		JOIN mail_group g ON g.address = m.address) `
-
 // GroupsOf lists the groups that contain a canonical address, directly or through nested groups.
 func (s *People) GroupsOf(ctx context.Context, address string) ([]string, error) {
-	return engine.List(ctx, s.engine, `WITH RECURSIVE around(address) AS (SELECT ?1
-		UNION SELECT wildcard FROM (`+wildcardMembers+`) WHERE address = ?1
-		UNION SELECT g.address FROM around a CROSS JOIN mail_group g
-		CROSS JOIN mail_group_member m ON m.group_id = g.id AND m.address = a.address)
-		SELECT address FROM around JOIN mail_group USING (address) WHERE address <> ?1 ORDER BY 1`,
+	return engine.List(ctx, s.engine, membership.Around("?1")+`SELECT address FROM around JOIN mail_group USING (address) WHERE address <> ?1 ORDER BY 1`,
 		engine.FirstText, address)
 }
 
@@ -294,10 +285,10 @@ type leaveGroup struct {
 func (s *Store) MemberOf(ctx context.Context, group, member string) (Group, error) {
 	var g Group
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
-		sql := groupsWithin + "SELECT " + groupColumns + ` FROM mail_group WHERE address = ?1
+		sql := membership.Within + "SELECT " + groupColumns + ` FROM mail_group WHERE address = ?1
 			AND EXISTS (
 			SELECT 1 FROM within w JOIN mail_group_member m ON m.group_id = w.id
-			AND m.address IN (?2, (SELECT wildcard FROM (` + wildcardMembers + `) WHERE address = ?2)))`
+			AND m.address IN (?2, (SELECT wildcard FROM (` + membership.Wildcard + `) WHERE address = ?2)))`
 		found, err := c.Row(sql, func(st *sqlite.Stmt) { g = scanGroup(st) }, group, member)
 		if err == nil && !found {
 			err = engine.Fail("find "+engine.Quote(member)+" in "+engine.Quote(group),
@@ -315,7 +306,7 @@ func (s *Store) LeaveGroup(ctx context.Context, group, member string) error {
 }
 
 func applyLeaveGroup(t *engine.Tx, b leaveGroup) (any, error) {
-	_, err := t.DB.Exec(groupsWithin+`DELETE FROM mail_group_member
+	_, err := t.DB.Exec(membership.Within+`DELETE FROM mail_group_member
 		WHERE address = ?2 AND group_id IN (SELECT id FROM within)`, b.Group, b.Member)
 	return nil, err
 }

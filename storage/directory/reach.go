@@ -6,22 +6,14 @@ import (
 	"strings"
 
 	"trivet/internal/mail/route"
+	"trivet/internal/storage/membership"
 	"trivet/storage/engine"
 )
-
-// wildcardMembers selects the accounts that a group's member *@DOMAIN stands for. It leaves out people
-// who have left, whose successors would get the group's mail. An address that is really called * is
-// no wildcard.
-const wildcardMembers = `SELECT a.address, '*@' || d.name AS wildcard FROM domain d JOIN account a ON a.domain_id = d.id
-	WHERE NOT a.service AND NOT (a.disabled AND a.id IN (SELECT account_id FROM forward))
-	AND NOT EXISTS (SELECT 1 FROM account WHERE address = '*@' || d.name
-		UNION ALL SELECT 1 FROM alias WHERE address = '*@' || d.name
-		UNION ALL SELECT 1 FROM mail_group WHERE address = '*@' || d.name)`
 
 // expandMember returns the accounts that a wildcard stands for, or else the member itself.
 func expandMember(c *engine.Conn, member string) ([]string, error) {
 	if strings.HasPrefix(member, "*@") {
-		all, err := c.Texts("SELECT address FROM ("+wildcardMembers+") WHERE wildcard = ? ORDER BY 1", member)
+		all, err := c.Texts("SELECT address FROM ("+membership.Wildcard+") WHERE wildcard = ? ORDER BY 1", member)
 		if err != nil || len(all) > 0 {
 			return all, err
 		}
@@ -33,7 +25,7 @@ func expandMember(c *engine.Conn, member string) ([]string, error) {
 // directly or through each other. [Store.Resolve] decides whether one does.
 func (s *People) AddressesTo(ctx context.Context, address string) ([]string, error) {
 	return engine.List(ctx, s.engine, `WITH RECURSIVE reach (address) AS (SELECT ?1
-		UNION SELECT wildcard FROM (`+wildcardMembers+`) WHERE address = ?1
+		UNION SELECT wildcard FROM (`+membership.Wildcard+`) WHERE address = ?1
 		UNION SELECT l.address FROM reach r JOIN alias_target t ON t.target = r.address JOIN alias l ON l.id = t.alias_id
 		UNION SELECT g.address FROM reach r CROSS JOIN mail_group g
 			CROSS JOIN mail_group_member m ON m.group_id = g.id AND m.address = r.address

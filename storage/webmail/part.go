@@ -55,6 +55,9 @@ var schema = []engine.Step{{Version: 36, Piece: 11, SQL: []string{
 		account_id INTEGER NOT NULL, author_id INTEGER NOT NULL, at INTEGER NOT NULL,
 		text TEXT NOT NULL) STRICT`,
 	`CREATE INDEX message_note_message ON message_note (message_id, account_id)`,
+}}, {Version: 52, Piece: 1, SQL: []string{
+	// calendar says that the delegate may also use the account's calendar.
+	`ALTER TABLE mail_delegate ADD COLUMN calendar INTEGER NOT NULL DEFAULT 0`,
 }}}
 
 var tables = []engine.Table{

@@ -69,7 +69,10 @@ type (
 	}
 )
 
-// SetMailDelegate allows or forbids a delegate to send as an account.
+// calendarLevel is the feature level from which a delegate who is allowed also gets the account's calendar.
+const calendarLevel = 18
+
+// SetMailDelegate allows or forbids a delegate to send as an account, and to use its calendar.
 func (s *Store) SetMailDelegate(ctx context.Context, account, delegate int64, allowed bool) error {
 	return s.engine.Decide(ctx, kindSetDelegate, setDelegate{account, delegate, allowed})
 }
@@ -80,7 +83,9 @@ func applySetDelegate(t *engine.Tx, b setDelegate) (any, error) {
 	}
 	t.Touch(-b.Delegate, b.Delegate)
 	sql := "DELETE FROM mail_delegate WHERE delegate_id = ? AND account_id = ?"
-	if b.Allowed {
+	if b.Allowed && t.Level >= calendarLevel {
+		sql = "INSERT INTO mail_delegate (delegate_id, account_id, calendar) VALUES (?, ?, 1) ON CONFLICT DO UPDATE SET calendar = 1"
+	} else if b.Allowed {
 		sql = "INSERT OR IGNORE INTO mail_delegate (delegate_id, account_id) VALUES (?, ?)"
 	}
 	_, err := t.DB.Exec(sql, b.Delegate, b.Account)

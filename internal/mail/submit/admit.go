@@ -25,6 +25,19 @@ type refusal struct {
 	from  route.Step // leads to the group; zero if the sender has written its address
 }
 
+// Admits reports whether the group at an address takes an account's mail. Limits and quotas do not count.
+func (s *Service) Admits(ctx context.Context, user User, group string) (bool, error) {
+	to, err := s.cfg.Store.Resolve(ctx, group)
+	if err != nil || len(to.Groups) == 0 {
+		return false, err
+	}
+
+	from, _ := envelope.ParseAddress(envelope.Quote(user.Address))
+	r := router{service: s, store: s.cfg.Store, from: from, user: user}
+	accounts, remote := to.Route.Members()
+	return r.maySendTo(ctx, to.Groups[0], accounts, remote)
+}
+
 // admit asks each group that an address leads to, and returns the destinations that are left. Without
 // r.message, a group refuses only if the envelope is enough.
 func (r *router) admit(ctx context.Context, to storage.Recipient) (_ storage.Recipient, all []refusal, _ error) {

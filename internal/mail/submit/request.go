@@ -31,6 +31,9 @@ type Request struct {
 	NullSender bool
 	// Alert sends the message even while the virus scanner fails.
 	Alert bool
+	// FollowsUp makes groups accept the message whatever their rules for senders say, because it withdraws or
+	// corrects one that they have accepted.
+	FollowsUp bool
 	// ID names the message in its trace and its Received field. It must be unguessable; empty: a new one.
 	ID string
 }
@@ -137,7 +140,7 @@ func (s *Service) open(ctx context.Context, r Request) (*Transaction, error) {
 		return nil, s.Refusal(id, err)
 	}
 
-	t.alert = r.Alert
+	t.alert, t.followsUp = r.Alert, r.FollowsUp
 	if r.NullSender {
 		t.sender.Path = envelope.Path{}
 	}

@@ -115,7 +115,7 @@ type router struct {
 
 func (t *Transaction) router(m *Message) *router {
 	return &router{service: t.service, store: t.service.cfg.Store, id: t.id, message: m, from: t.sender.Path,
-		user: t.source.User}
+		user: t.source.User, anySender: t.followsUp}
 }
 
 // Route repairs the header of a user's message, scans it, and finds the copies that the recipients ask

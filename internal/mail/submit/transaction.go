@@ -56,6 +56,7 @@ type Transaction struct {
 	allowance  int64          // how many recipients the user may still write to in this hour
 	responses  map[string]int // see responseID
 	alert      bool           // see [Request.Alert]
+	followsUp  bool           // see [Request.FollowsUp]
 
 	commit func(context.Context, []storage.Delivery) error // see [Request.Commit]
 }

@@ -1,0 +1,210 @@
+package groupware
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/mail"
+	"slices"
+	"strings"
+	"sync"
+
+	"trivet/format/calendar"
+	"trivet/storage"
+	"trivet/storage/collection"
+)
+
+// The slugs that a departure makes. Each ends with the ID of the collection that was handed over.
+const (
+	takenSlug = "taken-from-%d-" // the successor's, by the leaver's ID
+	keptSlug  = "kept-from-"     // the leaver's personal objects from it
+)
+
+// Passes reports whether a departure gives one of the user's collections to the successor: it is shared, and under
+// no legal hold. A default collection is personal unless others may write to it.
+func (u *User) Passes(ctx context.Context, c Collection) (bool, error) {
+	if c.Access != collection.Own || strings.HasPrefix(c.Slug, keptSlug) || !u.store.KnowsTeams() {
+		return false, nil
+	}
+	if err := u.store.CheckRemove(ctx, c.ID); permanent(err) {
+		return false, nil
+	}
+
+	shares, err := u.store.Shares(ctx, c.ID)
+	return slices.ContainsFunc(shares, func(s collection.Share) bool { return s.Access >= collection.Write || !IsDefault(c) }), err
+}
+
+// Leave gives a successor the collections that [User.Passes] names, with their shares and current meetings. It can
+// be repeated.
+func (u *User) Leave(ctx context.Context, successor storage.Account) error {
+	all, err := u.store.List(ctx, u.Account.ID)
+	for _, c := range all {
+		if failure := u.passOn(ctx, c, successor); failure != nil {
+			err = errors.Join(err, fmt.Errorf("hand over %q: %w", c.Name(), failure))
+		}
+	}
+
+	heir := u.service.For(successor)
+	meetings, listErr := heir.meetingsBy(ctx, u.Account.Address)
+	for _, m := range meetings {
+		if strings.HasPrefix(m.In.Slug, fmt.Sprintf(takenSlug, u.Account.ID)) {
+			err = errors.Join(err, u.service.transact(ctx, func(t *transaction) error { return t.takeOver(m, u.Account, successor) }))
+		}
+	}
+	return errors.Join(err, listErr)
+}
+
+func (u *User) passOn(ctx context.Context, c Collection, successor storage.Account) error {
+	if passes, err := u.Passes(ctx, c); !passes {
+		return err
+	}
+
+	for range maxAttempts { // moving the personal objects out changes the collection too
+		c, err := u.need(ctx, c.ID, collection.Own)
+		if err == nil {
+			err = u.keepPersonal(ctx, c)
+		}
+		if err == nil {
+			err = u.store.HandOver(ctx, collection.HandOver{Guard: collection.Guard{Collection: c.ID, ModSeq: c.ModSeq},
+				To: successor.ID, Slug: fmt.Sprintf(takenSlug+"%d", u.Account.ID, c.ID), Properties: u.inherited(c)})
+		}
+		if !errors.Is(err, collection.ErrConflict) {
+			return err
+		}
+	}
+	return refuse(storage.KindUnavailable, collection.ErrConflict, "try again")
+}
+
+// inherited returns the properties of a collection for its next owner, who has default collections too.
+func (u *User) inherited(c Collection) map[string]string {
+	properties := maps.Clone(c.Properties)
+	properties[collection.PropertyName] = c.Name()
+	if IsDefault(c) {
+		properties[collection.PropertyName] += " (" + cmp.Or(u.Account.Name, u.Account.Address) + ")"
+		properties[collection.PropertyTransparent] = "1"
+		delete(properties, collection.PropertyInvitations)
+		delete(properties, collection.PropertyResource)
+	}
+	return properties
+}
+
+// keepPersonal moves the user's private objects and invitations out of a collection. A new owner could read the
+// former, and would seem to be the guest of the latter.
+func (u *User) keepPersonal(ctx context.Context, c Collection) error {
+	if c.Kind == collection.Cards || c.Subscribed {
+		return nil
+	}
+
+	t := &transaction{people: u.service.newPeople(ctx)}
+	rest := sync.OnceValues(func() (Collection, error) { return u.restOf(ctx, c) })
+	for o, err := range u.store.Objects(ctx, c.ID, Query{Data: true}) {
+		if err != nil {
+			return err
+		}
+		if !o.Private && !t.isInvitation(Parsed(o), u.Account.Address) {
+			continue
+		}
+
+		to, err := rest()
+		if err != nil {
+			return err
+		}
+		if _, err := u.Move(ctx, Place{Collection: c.ID, Name: o.Name}, Place{Collection: to.ID, Name: o.Name}); err != nil {
+			return err
+		}
+	}
+	return t.err
+}
+
+func (t *transaction) isInvitation(c *calendar.Calendar, who string) bool {
+	organizer := t.Organizer(c)
+	return organizer != "" && organizer != who && t.invites(c, who)
+}
+
+// restOf returns the collection for the personal objects of another. It has the same shares, so that colleagues
+// see what they saw.
+func (u *User) restOf(ctx context.Context, c Collection) (rest Collection, _ error) {
+	all, listErr := u.store.List(ctx, u.Account.ID)
+	shares, err := u.store.Shares(ctx, c.ID)
+	if err := cmp.Or(listErr, err); err != nil {
+		return rest, err
+	}
+
+	slug := fmt.Sprint(keptSlug, c.ID)
+	if i := slices.IndexFunc(all, func(c Collection) bool { return c.Slug == slug && c.Access == collection.Own }); i >= 0 {
+		rest = all[i]
+	} else if rest, err = u.store.Create(ctx, collection.Creation{Owner: c.Owner, Kind: c.Kind, Slug: slug, Properties: u.inherited(c)}); err != nil {
+		return rest, err
+	}
+
+	for _, s := range shares {
+		err = cmp.Or(err, u.store.SetShare(ctx, rest.ID, s))
+	}
+	return rest, err
+}
+
+// takeOver makes the successor the organizer of a meeting, in all copies here, and tells the guests elsewhere.
+func (t *transaction) takeOver(m Meeting, leaver, successor storage.Account) error {
+	copies, err := t.attendeeCopies(leaver.Address, Parsed(m.Object))
+	own, ownErr := t.copies(t.ctx, successor.ID, m.UID)
+	if err := cmp.Or(err, ownErr); err != nil {
+		return err
+	}
+
+	var taken *calendar.Calendar
+	others := slices.DeleteFunc(copies, func(at placed) bool { return at.in.Owner == successor.ID })
+	for _, at := range append(own, others...) {
+		object := Parsed(at.Object)
+		switch {
+		case t.Organizer(object) != leaver.Address:
+			continue
+		case at.ID == m.ID:
+			taken = object
+		case at.in.Owner == successor.ID: // the successor was a guest
+			t.delete(at)
+			continue
+		}
+
+		t.replaceOrganizer(object, leaver, successor)
+		if err := t.put(at, object.Bytes(), false); err != nil {
+			return err
+		}
+	}
+
+	if taken == nil {
+		return collection.ErrConflict
+	}
+	return t.introduce(successor, taken)
+}
+
+func (t *transaction) replaceOrganizer(c *calendar.Calendar, leaver, successor storage.Account) {
+	for _, e := range c.Events() {
+		e.Remove("ORGANIZER")
+		e.SetOrganizer(mail.Address{Name: successor.Name, Address: successor.Address})
+		dropAttendees(e, func(a calendar.Person) bool { return t.Identify(a.Address()) == leaver.Address })
+	}
+}
+
+// introduce mails a meeting with its new organizer to the guests on other servers.
+func (t *transaction) introduce(organizer storage.Account, c *calendar.Calendar) error {
+	here := func(address string) bool {
+		p := t.party(address)
+		return p.account.ID != 0 || !p.reachable || p.group != "" && !p.leaves
+	}
+
+	for _, message := range t.Messages(nil, t.shownTo(c, "")) {
+		envelope := Message{Account: organizer, To: slices.DeleteFunc(message.To, here), FollowsUp: true}
+		if !message.News {
+			continue
+		}
+
+		part := t.Mails(message)[0]
+		part.Set(noticeField, noticeToGroup)
+		if err := t.mail(envelope, part); err != nil {
+			return err
+		}
+	}
+	return nil
+}
