@@ -54,7 +54,7 @@ func TestFeatureDeclarationsAreComplete(t *testing.T) {
 
 func TestIncompleteDeclarationIsReported(t *testing.T) {
 	empty := feature.Part{Operations: map[string]control.Operation{"toy.add": nil}, Data: []feature.Data{{}}}
-	for _, field := range strings.Fields("Name Reads Pages Findings Jobs List Lock Removal Restore") {
+	for _, field := range strings.Fields("Name Reads Pages Findings Jobs List Lock Removal Departure Restore") {
 		if err := empty.Check(); err == nil || !strings.Contains(err.Error(), field) {
 			t.Errorf("%s may be left out: %v", field, err)
 		}

@@ -485,3 +485,33 @@ func TestRestoreGivesNothingToNamesakes(t *testing.T) {
 		}
 	}
 }
+
+// loginBound has the kinds that end at a departure only because a disabled account cannot send.
+var loginBound = []string{"application-mail", "delegate", "device", "outbox"}
+
+func TestEveryFeatureAtDeparture(t *testing.T) {
+	l := newLifeCycle(t)
+	successor := l.addAccount("heir@example.org")
+	result := l.do("account.offboard", `"address":"ann@","successor":"heir@","no_forward":true,"no_access":true`).(accountpart.Offboarded)
+	for _, d := range slices.Concat(result.Effects, result.Fed) {
+		if strings.Contains(d.String(), "lock.kind") {
+			t.Errorf("the message lock.kind-%s is missing", d.Kind)
+		}
+	}
+
+	l.each(func(d feature.Data) {
+		kept, keptErr := d.List(t.Context(), l.node.Store, result.Account)
+		got, err := d.List(t.Context(), l.node.Store, successor)
+		l.must(keptErr, err)
+		works := slices.ContainsFunc(kept, func(i feature.Item) bool { return !i.Suspended })
+
+		switch {
+		case d.Departure == feature.Passes && len(got) == 0:
+			t.Errorf("%s does not pass to the successor", d.Kind)
+		case d.Departure == feature.Ends && works && !slices.Contains(loginBound, d.Kind):
+			t.Errorf("%s does not end: %v", d.Kind, kept)
+		case d.Departure == feature.Stays && len(kept) == 0:
+			t.Errorf("%s does not stay", d.Kind)
+		}
+	})
+}

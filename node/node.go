@@ -268,6 +268,7 @@ func (n *Node) makeParts() {
 	n.zones.ForbiddenHosts = n.outbound.ForbiddenHosts
 	n.calendars = calendars.New(r, calendars.Config{Journal: n.journal,
 		Submission: n.submission.Load, Remind: n.remind, Translate: n.translate})
+	n.directory.Calendars = n.calendars.Service
 	n.reports = reports.New(r, n.outbound)
 	n.spam = antispam.New(r, n.cluster, n.metrics)
 

@@ -25,5 +25,5 @@ func (n *Node) accountsFeature() feature.Part {
 		locked, err := n.access.Lock(ctx, control.Named{Name: address})
 		return locked.Held, err
 	}
-	return accountpart.Accounts{Replica: n.Replica, Mail: n.mail, Lock: lock}.Feature()
+	return accountpart.Accounts{Replica: n.Replica, Mail: n.mail, Calendars: n.calendars.Service, Lock: lock}.Feature()
 }

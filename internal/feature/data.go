@@ -22,6 +22,12 @@ type Data struct {
 	// function that revokes or stops.
 	Lock    func(context.Context, *Lockout, Data) error
 	Removal Removal
+	// Departure says what 'trivet account offboard' does to the kind. A lock-out is its first step.
+	Departure Fate
+	// Shared, if set, lists the items that other people or programs depend on. A departure and a removal name them.
+	Shared Lister
+	// Fed, if set, lists the items that work on the account's stored mail, which a forward without a copy cuts off.
+	Fed Lister
 	// Restore is called for each item that a backup has and the account lacks; see [Add] and [Omit].
 	Restore Restorer
 }
@@ -52,7 +58,7 @@ func Declared() []Data { return declared }
 // Records describes tables that hold nothing to list: logs, counters, indexes, and the mail and
 // calendars that a restore imports. A lock-out leaves them alone.
 func Records(tables string) Data {
-	return Data{Tables: tables, List: Unlisted, Lock: Harmless, Removal: ByTable, Restore: Omit("")}
+	return Data{Tables: tables, List: Unlisted, Lock: Harmless, Removal: ByTable, Departure: Stays, Restore: Omit("")}
 }
 
 // Item is one thing that an account has. Name and Detail are shown, so they hold no secret.
@@ -67,6 +73,10 @@ type Item struct {
 	// Scope is the address or domain that the item is part of, or [WholeSystem]. Only its administrators
 	// may remove the item. It is empty for what the account's owner decides.
 	Scope string `json:"-"`
+
+	// In [Data.Shared] and [Data.Fed], these take the place of the kind's own, unless they are empty.
+	Kind string `json:"-"`
+	Fate Fate   `json:"-"`
 }
 
 // Lister returns an account's items from the live state or a backup.

@@ -115,6 +115,7 @@ func (p Part) Check() (err error) {
 	for _, d := range p.Data {
 		need(d.Lock != nil, "Lock for "+d.Kind)
 		need(d.Removal != 0, "Removal for "+d.Kind)
+		need(d.Departure != "", "Departure for "+d.Kind)
 		need(d.Restore != nil, "Restore for "+d.Kind)
 		need(d.List != nil, "List for "+d.Kind)
 	}

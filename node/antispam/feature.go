@@ -36,10 +36,11 @@ func (s *Service) Feature() feature.Part {
 
 var accountData = feature.Declare(
 	feature.Data{
-		Kind:    "spam-setting",
-		Tables:  "spam_choice spam_policy spam_model",
-		Lock:    feature.Harmless,
-		Removal: feature.Undoable,
+		Kind:      "spam-setting",
+		Tables:    "spam_choice spam_policy spam_model",
+		Lock:      feature.Harmless,
+		Removal:   feature.Undoable,
+		Departure: feature.Stays,
 		List: feature.Select(`SELECT 'challenges' FROM spam_choice WHERE account_id = ?1 AND challenge
 			UNION SELECT 'digest' FROM spam_choice WHERE account_id = ?1 AND digest
 			UNION SELECT 'policy' FROM spam_policy JOIN account a ON a.address = scope WHERE a.id = ?1

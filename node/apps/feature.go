@@ -26,8 +26,11 @@ var accountData = feature.Declare(
 			{Section: feature.Access, Kind: "application-sender", List: listUsers("app_sender"), Remove: removeSender},
 			{Section: feature.Delivery, Kind: "application-inbox", List: listUsers("app_inbox"), Remove: removeInbox},
 		},
-		Lock:    feature.Review,
-		Removal: feature.Undoable,
+		Lock:      feature.Review,
+		Removal:   feature.Undoable,
+		Departure: feature.Ends,
+		Shared:    listUsers("app_sender").And(listUsers("app_inbox")),
+		Fed:       listUsers("app_inbox"),
 		List: feature.Select(`SELECT s.name, environment FROM site s JOIN (
 			SELECT site_id, environment FROM app_sender WHERE account_id = ?1 UNION
 			SELECT site_id, environment FROM app_inbox WHERE account_id = ?1) ON s.id = site_id`),

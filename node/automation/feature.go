@@ -37,30 +37,37 @@ func (p *Part) Feature() feature.Part {
 
 var accountData = feature.Declare(
 	feature.Data{
-		Kind:    "webhook",
-		Tables:  "webhook",
-		Views:   feature.Show(feature.Delivery, removeHookItem),
-		Lock:    feature.Suspend(pauseHook),
-		Removal: feature.Undoable,
-		List:    listHooks,
-		Restore: feature.Add("restored, paused; resume it with 'trivet webhook set'", restoreHook),
+		Kind:      "webhook",
+		Tables:    "webhook",
+		Views:     feature.Show(feature.Delivery, removeHookItem),
+		Lock:      feature.Suspend(pauseHook),
+		Removal:   feature.Undoable,
+		Departure: feature.Ends,
+		Shared:    listHooks,
+		Fed:       feature.Lister(listHooks).Where(reportsNewMail),
+		List:      listHooks,
+		Restore:   feature.Add("restored, paused; resume it with 'trivet webhook set'", restoreHook),
 	},
 	feature.Data{
-		Kind:    "saved-query",
-		Tables:  "saved_query",
-		Lock:    feature.Harmless,
-		Removal: feature.Undoable,
-		List:    listQueries,
-		Restore: feature.Add("restored, not shared", restoreQuery),
+		Kind:      "saved-query",
+		Tables:    "saved_query",
+		Lock:      feature.Harmless,
+		Removal:   feature.Undoable,
+		Departure: feature.Stays,
+		Shared:    feature.Lister(listQueries).Where(isTeamQuery),
+		List:      listQueries,
+		Restore:   feature.Add("restored, not shared", restoreQuery),
 	},
 	feature.Data{
-		Kind:    "scheduled-query",
-		Tables:  "query_schedule query_recipient",
-		Views:   feature.Show(feature.Delivery, removeScheduleItem),
-		Lock:    feature.Suspend(pauseSchedule),
-		Removal: feature.Undoable,
-		List:    listSchedules,
-		Restore: feature.Add("restored, paused; resume it with 'trivet schedule set'", restoreSchedule),
+		Kind:      "scheduled-query",
+		Tables:    "query_schedule query_recipient",
+		Views:     feature.Show(feature.Delivery, removeScheduleItem),
+		Lock:      feature.Suspend(pauseSchedule),
+		Removal:   feature.Undoable,
+		Departure: feature.Ends,
+		Shared:    listSchedules,
+		List:      listSchedules,
+		Restore:   feature.Add("restored, paused; resume it with 'trivet schedule set'", restoreSchedule),
 	},
 	feature.Records("webhook_event webhook_attempt"),
 )
@@ -111,6 +118,12 @@ func listHooks(ctx context.Context, s *storage.Store, a storage.Account) (items 
 	}
 	return items, err
 }
+
+func reportsNewMail(item feature.Item) bool {
+	return webhook.ReportsNewMail(item.Value.(bound[webhook.Hook]).Value)
+}
+
+func isTeamQuery(item feature.Item) bool { return item.Value.(bound[storage.TeamQuery]).Value.Shared }
 
 func pauseHook(ctx context.Context, s *storage.Store, _ storage.Account, item feature.Item) error {
 	return s.Webhooks.Change(ctx, webhook.Change{Key: item.Value.(bound[webhook.Hook]).Value.Key, Pause: true})

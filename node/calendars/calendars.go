@@ -46,7 +46,7 @@ func New(r *replica.Replica, cfg Config) *Part {
 	p := &Part{Replica: r, Metrics: newMetrics(r), cfg: cfg}
 	p.Service = groupware.New(groupware.Config{
 		Store: r.Store, Logger: r.Log, Now: r.Now, Submit: p.submit, Client: r.Egress().Client(),
-		Audit: cfg.Journal.NoteChange, Translate: cfg.Translate,
+		Audit: cfg.Journal.NoteChange, Translate: cfg.Translate, Admits: p.admits,
 	})
 	return p
 }
@@ -60,7 +60,7 @@ func (p *Part) submit(ctx context.Context, m groupware.Message) ([]storage.Deliv
 	}
 	all, err := submitter.Prepare(ctx, submit.Request{
 		User: submit.User{ID: m.Account.ID, Address: m.Account.Address},
-		Via:  "HTTP", Sender: m.From, To: m.To, Message: bytes.NewReader(m.Text),
+		Via:  "HTTP", Sender: m.From, To: m.To, Message: bytes.NewReader(m.Text), FollowsUp: m.FollowsUp,
 	})
 	if refused, ok := errors.AsType[*submit.Error](err); ok {
 		failure.Err = err
@@ -70,6 +70,15 @@ func (p *Part) submit(ctx context.Context, m groupware.Message) ([]storage.Deliv
 		return nil, failure
 	}
 	return all, err
+}
+
+// admits reports whether a group takes an account's mail.
+func (p *Part) admits(ctx context.Context, a storage.Account, group string) (bool, error) {
+	submitter := p.cfg.Submission().Submitter()
+	if submitter == nil {
+		return false, &storage.Error{Op: "invite " + group, Kind: storage.KindUnavailable}
+	}
+	return submitter.Admits(ctx, submit.User{ID: a.ID, Address: a.Address}, group)
 }
 
 func (p *Part) backgroundJobs() []work.Job {
@@ -90,6 +99,7 @@ func (p *Part) backgroundJobs() []work.Job {
 			EveryNode: true, Every: time.Second, Run: work.Func(p.watchQuorum)},
 		job("send reminders", work.External, remindInterval, remind),
 		job("convert contacts to vCards", work.Internal, remindInterval, p.Service.AdoptContacts),
+		job("update the meetings of groups", work.Internal, remindInterval, p.Service.FollowGroups),
 		job("fetch subscriptions", work.External, refreshInterval, p.Service.RefreshStale),
 		job("repair contacts", work.Internal, remindInterval, repair),
 		invitations,

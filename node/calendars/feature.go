@@ -36,23 +36,27 @@ func (p *Part) Feature() feature.Part {
 
 var accountData = feature.Declare(
 	feature.Data{
-		Kind:    "collection-share",
-		Tables:  "collection_share",
-		Views:   feature.Show(feature.Access, removeShare),
-		Lock:    feature.Review,
-		Removal: feature.Undoable,
-		List:    listShares,
-		Restore: feature.OmitAccess,
+		Kind:      "collection-share",
+		Tables:    "collection_share",
+		Views:     feature.Show(feature.Access, removeShare),
+		Lock:      feature.Review,
+		Removal:   feature.Undoable,
+		Departure: feature.Passes,
+		Shared:    listShared,
+		List:      listShares,
+		Restore:   feature.OmitAccess,
 	},
 	feature.Data{
-		Kind:    "calendar-link",
-		Views:   feature.Show(feature.Access, removeLink),
-		Lock:    revokeLinks,
-		Removal: feature.Undoable,
-		List:    listLinks,
-		Restore: feature.OmitAccess,
+		Kind:      "calendar-link",
+		Views:     feature.Show(feature.Access, removeLink),
+		Lock:      revokeLinks,
+		Removal:   feature.Undoable,
+		Departure: feature.Ends,
+		Shared:    listLinks,
+		List:      listLinks,
+		Restore:   feature.OmitAccess,
 	},
-	feature.Records("collection collection_property collection_mail card_log contact"),
+	contents(),
 )
 
 func listShares(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {

@@ -110,6 +110,7 @@ func (r *Removed) SetKept(until time.Time, err error) error {
 type Mentions struct {
 	Cleared   []string `json:"cleared" help:"places from which the name was removed"`
 	Remaining []string `json:"remaining" help:"places that pass to the next holder of the name"`
+	Lost      []string `json:"lost,omitempty" help:"what other people and programs have lost with an account"`
 }
 
 // Assign copies *value to *field unless value is nil.

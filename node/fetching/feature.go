@@ -32,13 +32,14 @@ func (p *Part) Feature() feature.Part {
 
 var accountData = feature.Declare(
 	feature.Data{
-		Kind:    "fetching",
-		Tables:  "fetch_source fetch_seen",
-		Views:   feature.Show(feature.Addresses, removeSource),
-		Lock:    feature.Review,
-		Removal: feature.Undoable,
-		List:    listSources,
-		Restore: feature.Omit("it would fetch the same mail again; see 'trivet fetch add'"),
+		Kind:      "fetching",
+		Tables:    "fetch_source fetch_seen",
+		Views:     feature.Show(feature.Addresses, removeSource),
+		Lock:      feature.Review,
+		Removal:   feature.Undoable,
+		Departure: feature.Stays,
+		List:      listSources,
+		Restore:   feature.Omit("it would fetch the same mail again; see 'trivet fetch add'"),
 	},
 )
 

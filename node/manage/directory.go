@@ -3,6 +3,7 @@ package manage
 import (
 	"context"
 
+	"trivet/groupware"
 	"trivet/node/control"
 	"trivet/node/replica"
 	"trivet/node/zone"
@@ -20,6 +21,8 @@ type Directory struct {
 		HasRecipient(ctx context.Context, address string) (bool, error)
 		AddRecipient(ctx context.Context, address string) error
 	}
+	// Calendars, if not nil, ends the meetings of a removed account.
+	Calendars *groupware.Service
 
 	zones *zone.Zones
 }

@@ -2,12 +2,14 @@ package manage
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"trivet/internal/feature"
 	"trivet/internal/storage/removal"
 	"trivet/node/control"
 	"trivet/storage"
@@ -33,20 +35,61 @@ func (d *Directory) removeAccount(ctx context.Context, in control.Named) (out co
 	if err != nil {
 		return out, err
 	}
-	settings, err := d.accountSettings(ctx, address)
-	if err == nil {
+	settings, settingsErr := d.accountSettings(ctx, address)
+	lost, lostErr := d.losses(ctx, address)
+	endMeetings, err := d.PrepareRemoval(ctx, address)
+	if err = cmp.Or(settingsErr, lostErr, err); err == nil {
 		out, err = d.removing(d.Store.RemoveAccount)(ctx, in)
 	}
 	if err != nil {
 		return out, err
 	}
+	if len(lost) > 0 {
+		out.Mentions = cmp.Or(out.Mentions, &control.Mentions{Cleared: []string{}, Remaining: []string{}})
+		out.Mentions.Lost = lost
+	}
+
+	meetingsErr := endMeetings(ctx)
 	err = errors.Join(d.keepSettings(ctx, removal.Account, address, settings, &out),
 		d.FollowRename(ctx, storage.Renamed{From: address}))
 	if err != nil {
 		return out, &storage.Error{Op: "the account is removed, but a setting may still name it", Err: err,
 			Kind: storage.KindOf(err), Hint: "see 'trivet imap withheld' and 'trivet alert set'"}
 	}
-	return out, nil
+	return out, meetingsErr
+}
+
+// losses lists what others lose with an account. Its databases stay, and [Directory.ownerships] names them.
+func (d *Directory) losses(ctx context.Context, address string) (lost []string, _ error) {
+	a, err := d.Store.AccountByAddress(ctx, address)
+	if err != nil {
+		return nil, nil // the removal reports it
+	}
+
+	shared, err := feature.Shared(ctx, d.Store, a)
+	for _, item := range shared {
+		if item.Kind != "database" {
+			lost = append(lost, item.String())
+		}
+	}
+	return lost, err
+}
+
+// PrepareRemoval returns a function that ends an account's meetings, once it is removed or erased.
+func (d *Directory) PrepareRemoval(ctx context.Context, address string) (endMeetings func(context.Context) error, _ error) {
+	a, err := d.Store.AccountByAddress(ctx, address)
+	if err != nil || d.Calendars == nil { // the removal reports the error
+		return func(context.Context) error { return nil }, nil
+	}
+
+	finish, err := d.Calendars.OnBehalfOf(a).PrepareRemoval(ctx)
+	return func(ctx context.Context) error {
+		if err := finish(ctx); err != nil {
+			return &storage.Error{Op: "the account is gone, but some of its meetings stand", Kind: storage.KindOf(err), Err: err,
+				Hint: "let the guests and rooms delete them"}
+		}
+		return nil
+	}, err
 }
 
 // mentions returns the places that name an address or a domain; nil: there are none.

@@ -83,7 +83,18 @@ func (d *Directory) restoreAccount(ctx context.Context, in AccountRestore) (r re
 	if err != nil {
 		return r, err
 	}
-	return d.restore(ctx, removal.Account, in)
+	if r, err = d.restore(ctx, removal.Account, in); err != nil || d.Calendars == nil {
+		return r, err
+	}
+
+	a, err := d.Store.AccountByAddress(ctx, r.Restored)
+	if err == nil {
+		err = d.Calendars.OnBehalfOf(a).UndoRemoval(ctx)
+	}
+	if err != nil {
+		r.Missing = append(r.Missing, fmt.Sprint("its meetings in the guests' calendars: ", err))
+	}
+	return r, nil
 }
 
 func (d *Directory) restoreDomain(ctx context.Context, in Restore) (r removal.Report, err error) {

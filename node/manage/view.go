@@ -18,9 +18,11 @@ var roleViews = []feature.View{{
 	Leave:  feature.Action(removeRole).AtDeparture,
 }}
 
+var listOwnDatabases = feature.Select("SELECT name FROM database WHERE owner_id = ? AND dropped = 0 ORDER BY 1")
+
 var databaseViews = []feature.View{{
 	Section: feature.Rights,
-	List:    feature.Select("SELECT name FROM database WHERE owner_id = ? AND dropped = 0 ORDER BY 1"),
+	List:    listOwnDatabases,
 	Leave: func(ctx context.Context, d feature.Departure, item feature.Item) error {
 		return d.Store.SetDatabaseOwner(ctx, item.Name, d.Successor.Address)
 	},

@@ -60,6 +60,10 @@ func (s *Service) erase(ctx context.Context, in Request) ([]Status, error) {
 		return nil, err
 	}
 	address := local + "@" + domain
+	endMeetings, err := s.directory.PrepareRemoval(ctx, address)
+	if err != nil {
+		return nil, err
+	}
 	s.journal.Flush(ctx)
 	id, err := s.Store.Erasures.Erase(ctx, address, in.Reference, in.Removed)
 	if err != nil {
@@ -72,6 +76,11 @@ func (s *Service) erase(ctx context.Context, in Request) ([]Status, error) {
 	}
 	if !in.Removed || !holder.Known() {
 		if err := s.directory.FollowRename(ctx, storage.Renamed{From: address}); err != nil {
+			return nil, err
+		}
+	}
+	if !in.Removed {
+		if err := endMeetings(ctx); err != nil {
 			return nil, err
 		}
 	}

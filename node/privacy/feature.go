@@ -37,8 +37,9 @@ var accountData = feature.Declare(
 		Tables: "archive_auditor",
 		Views: []feature.View{{Section: feature.Rights, Kind: "auditor-of", Remove: removeAuditor,
 			Leave: feature.Action(removeAuditor).AtDeparture}},
-		Lock:    feature.Review,
-		Removal: feature.Undoable,
+		Lock:      feature.Review,
+		Removal:   feature.Undoable,
+		Departure: feature.Ends,
 		List: feature.Select("SELECT name FROM archive_auditor JOIN domain d ON d.id = domain_id WHERE account_id = ?").
 			With(feature.OfSystem),
 		Restore: feature.OmitAccess,

@@ -38,21 +38,25 @@ func (s *Service) Feature() feature.Part {
 
 var accountData = feature.Declare(
 	feature.Data{
-		Kind:    "site-role",
-		Tables:  "site_role",
-		Views:   []feature.View{{Section: feature.Rights, List: listOwnRoles, Remove: removeRole, Leave: handOverSite}},
-		Lock:    feature.Review,
-		Removal: feature.Undoable,
-		List:    listRoles,
-		Restore: feature.OmitAccess,
+		Kind:      "site-role",
+		Tables:    "site_role",
+		Views:     []feature.View{{Section: feature.Rights, List: listOwnRoles, Remove: removeRole, Leave: handOverSite}},
+		Lock:      feature.Review,
+		Removal:   feature.Undoable,
+		Departure: feature.Passes,
+		Shared:    feature.Lister(listOwnRoles).Where(isOwnership),
+		List:      listRoles,
+		Restore:   feature.OmitAccess,
 	},
 	feature.Data{
-		Kind:    "site-token",
-		Tables:  "site_token",
-		Lock:    revokeSiteTokens,
-		Removal: feature.Undoable,
-		List:    feature.Select("SELECT t.name, s.name FROM site_token t JOIN site s ON s.id = site_id WHERE account_id = ?"),
-		Restore: feature.OmitAccess,
+		Kind:      "site-token",
+		Tables:    "site_token",
+		Lock:      revokeSiteTokens,
+		Removal:   feature.Undoable,
+		Departure: feature.Ends,
+		List:      listTokens,
+		Shared:    listTokens,
+		Restore:   feature.OmitAccess,
 	},
 )
 
@@ -92,7 +96,7 @@ func removeRole(ctx context.Context, s *storage.Store, a storage.Account, item f
 
 // handOverSite ends a leaver's role. Only that of an owner passes to the successor.
 func handOverSite(ctx context.Context, d feature.Departure, item feature.Item) error {
-	if item.Detail == string(storage.SiteOwner) {
+	if isOwnership(item) {
 		if err := d.Store.Sites.Grant(ctx, item.Value.(int64), d.Successor.Address, storage.SiteOwner); err != nil {
 			return err
 		}
@@ -118,3 +122,7 @@ func revokeSiteTokens(ctx context.Context, l *feature.Lockout, _ feature.Data) e
 	}
 	return err
 }
+
+var listTokens = feature.Select("SELECT t.name, s.name FROM site_token t JOIN site s ON s.id = site_id WHERE account_id = ?")
+
+func isOwnership(role feature.Item) bool { return role.Detail == string(storage.SiteOwner) }

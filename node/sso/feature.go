@@ -29,11 +29,12 @@ func (s *Service) Feature() feature.Part {
 
 var accountData = feature.Declare(
 	feature.Data{
-		Kind:    "sign-on-link",
-		Tables:  "identity_link",
-		Lock:    feature.Harmless,
-		Removal: feature.Undoable,
-		List:    feature.Select("SELECT kind FROM identity_link WHERE account_id = ?"),
-		Restore: feature.OmitAccess,
+		Kind:      "sign-on-link",
+		Tables:    "identity_link",
+		Lock:      feature.Harmless,
+		Removal:   feature.Undoable,
+		Departure: feature.Stays,
+		List:      feature.Select("SELECT kind FROM identity_link WHERE account_id = ?"),
+		Restore:   feature.OmitAccess,
 	},
 )

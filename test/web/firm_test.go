@@ -28,7 +28,8 @@ type administrator interface {
 	lock(name string)
 	giveBack(name string)
 	removeEntry(name, kind string)
-	offboard(name, successor, reply string)
+	offboard(name, successor, reply string) (result string)
+	remove(name string) (told string)
 	view(name string) string
 }
 
@@ -44,6 +45,7 @@ func TestFirmByCommands(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "mbsync")
 	need.Program(t, "curl")
+	need.Program(t, "vdirsyncer")
 
 	n := harness.NewOffice(t, "customer@b.example", "thief@b.example")
 	firm{n, byCommands{n}}.live()
@@ -53,6 +55,7 @@ func TestBrowserFirm(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "mbsync")
 	need.Program(t, "curl")
+	need.Program(t, "vdirsyncer")
 
 	n := harness.NewOffice(t, "customer@b.example", "thief@b.example")
 	b := browser.New(t, n.Node)
@@ -97,7 +100,9 @@ func (f firm) live() {
 	f.sharedMailbox()
 	f.holiday()
 	f.stolenPassword()
+	f.meetings()
 	f.departure()
+	f.removal()
 }
 
 // synced returns the paths and texts of all that mbsync fetches for a person.
@@ -108,9 +113,13 @@ func (f firm) synced(name string) string {
 		"SSLType None\nAuthMechs LOGIN\nSubscribedOnly yes\n\nMaildirStore near\nPath ~/\nInbox ~/INBOX\nSubFolders Verbatim\n\n"+
 		"Channel all\nFar :far:\nNear :near:\nPatterns *\nCreate Near\nSync Pull\nSyncState *\n",
 		host, port, staff(name), password)))
+	return f.filesIn(c.Home)
+}
 
+// filesIn returns the paths and texts of the files below a directory.
+func (f firm) filesIn(dir string) string {
 	var all strings.Builder
-	f.Must(filepath.WalkDir(c.Home, func(path string, _ os.DirEntry, err error) error {
+	f.Must(filepath.WalkDir(dir, func(path string, _ os.DirEntry, err error) error {
 		text, _ := os.ReadFile(path) // a directory has none
 		fmt.Fprintf(&all, "%s\n%s\n", path, text)
 		return err
@@ -235,7 +244,8 @@ func (f firm) departure() {
 
 	f.Run("forward add ann@a.example kim@a.example --keep")
 
-	f.admin.offboard("kim", "bob", "Kim has left")
+	f.Has(f.admin.offboard("kim", "bob", "Kim has left"), "Team", "Link to a calendar", "Jour fixe", "Planning", "Application", "!Diary")
+	f.calendarsAfterTheDeparture()
 	f.Has(f.IMAP(staff("kim"), password), " NO ")
 	f.Mail("customer@b.example", "new-order", staff("kim"))
 	f.Mail("customer@b.example", "only-for-sales", staff("sales"))
@@ -274,8 +284,12 @@ func (c byCommands) removeEntry(name, kind string) {
 	c.Command("", "account", "entry", "remove", staff(name), id)
 }
 
-func (c byCommands) offboard(name, successor, reply string) {
-	c.Command("", "account", "offboard", staff(name), staff(successor), "--reply", reply)
+func (c byCommands) offboard(name, successor, reply string) string {
+	return string(c.Plain("account", "offboard", staff(name), staff(successor), "--reply", reply))
+}
+
+func (c byCommands) remove(name string) string {
+	return string(c.Plain("account", "remove", staff(name)))
 }
 
 func (c byCommands) view(name string) string { return string(c.Plain("account", "show", staff(name))) }
@@ -335,10 +349,19 @@ func (b inBrowser) removeEntry(name, kind string) {
 	b.confirm("The entry is removed")
 }
 
-func (b inBrowser) offboard(name, successor, reply string) {
+func (b inBrowser) offboard(name, successor, reply string) string {
 	b.openAccount(name)
 	b.Send("account-offboard", "stop working for good", "successor", staff(successor), "reply", reply)
 	b.confirm("Locked out and handed over")
+	return b.TextOf("main")
+}
+
+func (b inBrowser) remove(name string) string {
+	b.openAccount(name)
+	told := b.TextOf("main")
+	b.Send("account-remove", staff(name))
+	b.confirm("Removed")
+	return told
 }
 
 func (b inBrowser) view(name string) string {

@@ -28,17 +28,17 @@ func (c *call) mayName(address string) error {
 
 // accountView is the part of the result of account.show that the page shows.
 type accountView struct {
-	NoPassword bool `json:"no_password"`
-	Entries    []accountEntry
-	Logins     []struct {
+	NoPassword           bool `json:"no_password"`
+	Entries, Shared, Fed []accountEntry
+	Logins               []struct {
 		At                       time.Time
 		Service, Remote, Outcome string
 	}
 }
 
 type accountEntry struct {
-	ID, Section, Kind, Name, Detail, Scope string
-	Forwards, Suspended, Departs           bool
+	ID, Section, Kind, Name, Detail, Scope, Fate string
+	Forwards, Suspended, Departs                 bool
 }
 
 // Sections returns the sections in their order.
@@ -68,9 +68,8 @@ func (c *call) mayChange(e accountEntry) bool {
 // accountView leaves out the entries of others' domains, and the IDs of those that the visitor may not remove.
 func (c *call) accountView(address string) (v accountView, _ error) {
 	err := c.ask("account.show", object{"name": address, "details": true}, &v)
-	v.Entries = slices.DeleteFunc(v.Entries, func(e accountEntry) bool {
-		return e.Scope != "" && e.Scope != wholeSystem && !c.scope.has(e.Scope)
-	})
+	foreign := func(e accountEntry) bool { return e.Scope != "" && e.Scope != wholeSystem && !c.scope.has(e.Scope) }
+	v.Entries, v.Shared = slices.DeleteFunc(v.Entries, foreign), slices.DeleteFunc(v.Shared, foreign)
 
 	for i, e := range v.Entries {
 		if !c.mayChange(e) {

@@ -31,7 +31,14 @@ type invitation struct {
 	// Message and Back are the fields of its forms.
 	Message, Back string
 
+	// As is the address of the shared mailbox for which the visitor acts, or "". Closed means that they may not
+	// use its calendar.
+	As     string
+	Closed bool
+
 	contentID int64
+	mailbox   int64           // the account that has the message
+	party     storage.Account // who answers it
 
 	// describe sets the rest.
 	When      string
@@ -129,7 +136,7 @@ func readCalendar(c *service.Content, p *message.Part) *calendar.Invitation {
 }
 
 func newInvitation(c *service.Content, e *calendar.Invitation) *invitation {
-	i := &invitation{Invitation: e, Host: person(e.Organizer), contentID: c.MessageID}
+	i := &invitation{Invitation: e, Host: person(e.Organizer), contentID: c.MessageID, mailbox: c.Owner}
 	for _, a := range e.Attendees[:min(len(e.Attendees), maxGuests)] {
 		i.People = append(i.People, guest{person(a.Address), a.Status})
 	}
@@ -231,20 +238,34 @@ func (m *backend) hasCalendars() bool { return m.calendars != nil && m.calendars
 // describeInvitation completes an invitation for the visitor.
 func (m *backend) describeInvitation(ctx context.Context, v *web.Visit, i *invitation) error {
 	identities, err := m.user(v).Identities(ctx)
-	if err == nil {
-		err = m.consultCalendar(ctx, v, i)
+	if err = cmp.Or(err, m.findParty(ctx, v, i)); err == nil {
+		err = m.consultCalendar(ctx, i)
 	}
-	i.describe(v, identities.Of(v.Account.ID))
+	i.describe(v, identities.Of(i.party.ID))
+	return err
+}
+
+// findParty decides for whom the visitor acts on a meeting. An event that is sent for information is their own.
+func (m *backend) findParty(ctx context.Context, v *web.Visit, i *invitation) error {
+	i.party = v.Account
+	if i.mailbox == v.Account.ID || !m.hasCalendars() || i.Method == "publish" {
+		return nil
+	}
+
+	party, open, err := m.calendars.For(v.Account).InMailbox(ctx, i.mailbox, i.Calendar)
+	if err == nil && party.ID != v.Account.ID {
+		i.party, i.As, i.Closed = party, party.Address, !open
+	}
 	return err
 }
 
 // consultCalendar compares the message with the visitor's calendar, and takes their answer from
 // there, since any client can change it.
-func (m *backend) consultCalendar(ctx context.Context, v *web.Visit, i *invitation) error {
-	if !m.hasCalendars() {
+func (m *backend) consultCalendar(ctx context.Context, i *invitation) error {
+	if !m.hasCalendars() || i.Closed {
 		return nil
 	}
-	user := m.calendars.For(v.Account)
+	user := m.calendars.For(i.party)
 	review, err := user.Mail(i.contentID, i.Calendar).Review(ctx)
 	i.Review = review
 	if err != nil {
@@ -266,7 +287,7 @@ func (m *backend) consultCalendar(ctx context.Context, v *web.Visit, i *invitati
 	}
 	i.Link = fmt.Sprintf("/calendar/event?in=%d&name=%s&at=%s",
 		o.Collection, url.QueryEscape(o.Name), id)
-	status, err := m.calendars.Status(ctx, e, v.Account.Address)
+	status, err := m.calendars.Status(ctx, e, i.party.Address)
 	i.Answer = guest{Answer: strings.ToLower(status)}.Known()
 	return err
 }

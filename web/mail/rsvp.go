@@ -43,11 +43,14 @@ func (m *composer) answerInvitation(w http.ResponseWriter, r *http.Request, v *w
 	if err != nil {
 		return err
 	}
-	a := &rsvp{composer: m, visit: v, source: source, invitation: invitationOf(source),
-		own: identities.Of(v.Account.ID)}
+	a := &rsvp{composer: m, visit: v, source: source, invitation: invitationOf(source)}
 	if a.invitation == nil {
 		return web.ErrNotFound
 	}
+	if err := m.findParty(ctx, v, a.invitation); err != nil {
+		return err
+	}
+	a.own = identities.Of(a.invitation.party.ID)
 	a.invitation.describe(v, a.own)
 	if !a.invitation.CanAnswer {
 		return web.ErrNotFound
@@ -72,12 +75,18 @@ func (m *composer) applyInvitation(w http.ResponseWriter, r *http.Request, v *we
 	if i == nil || !m.hasCalendars() {
 		return web.ErrNotFound
 	}
-	opened, result := m.calendars.For(v.Account).Mail(i.contentID, i.Calendar), "applied"
-	if r.PostFormValue("do") == "keep" {
-		result, err = "kept", opened.DeclineProposal(ctx)
-	} else if it := itineraryOf(source); it != nil && r.PostFormValue("do") == "add-all" {
+	if err := m.findParty(ctx, v, i); err != nil {
+		return err
+	}
+	opened, result := m.calendars.For(i.party).Mail(i.contentID, i.Calendar), "applied"
+	switch it, do := itineraryOf(source), r.PostFormValue("do"); {
+	case it != nil && do == "add-all":
 		err = it.addTo(ctx, m.calendars.For(v.Account))
-	} else {
+	case i.Closed:
+		err = web.ErrNotFound
+	case do == "keep":
+		result, err = "kept", opened.DeclineProposal(ctx)
+	default:
 		err = opened.Apply(ctx, r.PostFormValue("trust") != "")
 	}
 	if errors.Is(err, groupware.ErrChanged) {
@@ -91,10 +100,10 @@ func (m *composer) applyInvitation(w http.ResponseWriter, r *http.Request, v *we
 // answer changes the calendar at once. The message to the organizer waits in the outbox like any
 // other. It is put there first, so that no calendar shows an answer that nobody will receive.
 func (a *rsvp) answer(ctx context.Context) (actionResult, error) {
-	if !a.hasCalendars() {
+	if !a.hasCalendars() || a.invitation.Closed {
 		return a.answerByMailOnly(ctx)
 	}
-	i, calendars := a.invitation, a.calendars.For(a.visit.Account)
+	i, calendars := a.invitation, a.calendars.For(a.invitation.party)
 	var change groupware.Answered
 	err := calendars.RetakeMail(ctx, a.source.MessageID)
 	if err == nil {
@@ -123,10 +132,10 @@ func (a *rsvp) answer(ctx context.Context) (actionResult, error) {
 	return actionResult{Action: "answered", Undo: []string{undo.Encode()}}, nil
 }
 
-// answerByMailOnly answers an invitation that no calendar can store, because it is malformed or the
-// cluster has older nodes.
+// answerByMailOnly answers an invitation that no calendar can store, because it is malformed, the
+// cluster has older nodes, or the calendar is closed to the visitor.
 func (a *rsvp) answerByMailOnly(ctx context.Context) (actionResult, error) {
-	i, from := a.invitation, mail.Address{Name: a.visit.Account.Name, Address: a.own[0].Address}
+	i, from := a.invitation, mail.Address{Name: a.invitation.party.Name, Address: a.own[0].Address}
 	if g := i.ownGuest(a.own); g != nil {
 		from.Address = g.Address // the address that was invited
 	}
@@ -141,7 +150,7 @@ func (a *rsvp) submitReply(ctx context.Context, from, reply string, mark service
 		return nil
 	}
 	v, i, u := a.visit, a.invitation, a.user(a.visit)
-	d := &draft{From: mail.Address{Name: v.Account.Name, Address: from}, To: i.Host.Typed(),
+	d := &draft{From: mail.Address{Name: i.party.Name, Address: from}, To: i.Host.Typed(),
 		Subject: v.T("mail.answer-"+i.Answer, i.Summary), calendar: reply,
 		InReplyTo: a.source.ParseEnvelope().MessageID, References: a.source.ReplyReferences()}
 	d.Text = d.Subject + "\n" + i.When + "\n"

@@ -90,6 +90,8 @@ func printView(w io.Writer, v accountpart.View) {
 		printSection(w, v, section)
 	}
 
+	printFates(w, "What others use, and what a departure does to it", v.Shared)
+
 	fmt.Fprintf(w, "\nPassword: %s\n", yesOrNo(!v.NoPassword))
 	fmt.Fprintf(w, "\nRecent logins (second factor: %s)\n", yesOrNo(v.SecondFactor))
 	for _, l := range v.Logins {
@@ -159,8 +161,24 @@ func printOffboarded(w io.Writer, o accountpart.Offboarded) {
 		fmt.Fprintf(w, "Its mail to %d recipients is held; see 'trivet queue list --state held'.\n", o.Held)
 	}
 
+	printFates(w, "What has become of all that others use", o.Effects)
+
 	fmt.Fprintln(w)
+	o.Shared = nil
 	printView(w, o.View)
+}
+
+var fateTexts = map[feature.Fate]string{
+	feature.Passes: "passes to the successor", feature.Ends: "ends", feature.Stays: "stays until the account is removed",
+}
+
+func printFates(w io.Writer, title string, all []feature.Dependent) {
+	if len(all) > 0 {
+		fmt.Fprintf(w, "\n%s\n", title)
+	}
+	for _, d := range all {
+		fmt.Fprintf(w, "  %s: %s\n", d, fateTexts[d.Fate])
+	}
 }
 
 // warnOfForwarding names all that still passes an account's mail to others.

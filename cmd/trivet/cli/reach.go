@@ -45,6 +45,9 @@ func (c *Invocation) PrintReach() {
 		for _, group := range change.Restricted {
 			fmt.Fprintf(c.Err, "  Not everybody may write to %s. What it refuses stays in the mailbox of %s.\n", group, change.Address)
 		}
+		if len(change.CutOff) > 0 {
+			fmt.Fprintf(c.Err, "  It keeps no copy, so these stop: %s.\n", strings.Join(change.CutOff, "; "))
+		}
 	}
 }
 

@@ -80,3 +80,10 @@ func Restricted(to storage.Recipient) (groups []string) {
 	}
 	return groups
 }
+
+// OnlyForwards reports whether an address is that of an account which keeps no copy of its mail.
+func OnlyForwards(ctx context.Context, s *storage.Store, address string) (bool, error) {
+	to, err := Resolve(ctx, s, address)
+	own := to.Route.Find(address)
+	return own.Account != 0 && !own.Keeps, err
+}

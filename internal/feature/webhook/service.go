@@ -39,6 +39,9 @@ type (
 // MailEvents lists the types of events about mail.
 var MailEvents = []string{state.MailReceived, state.MailDelivered, state.MailBounced, state.MailComplained}
 
+// ReportsNewMail says whether the hook is called for mail that its owner receives.
+func ReportsNewMail(h Hook) bool { return slices.Contains(h.Events, state.MailReceived) }
+
 // Limits of a hook's settings.
 const (
 	maxURL    = 2000

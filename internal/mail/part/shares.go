@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 
+	"zombiezen.com/go/sqlite"
+
 	"trivet/internal/feature"
 	"trivet/internal/feature/reach"
 	"trivet/internal/mail"
@@ -74,12 +76,12 @@ func removeFolderShare(ctx context.Context, s *storage.Store, a storage.Account,
 	return s.SetRights(ctx, folder.ID, item.Grantee(), 0, "")
 }
 
-func listDelegates(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
-	delegates, err := s.MailDelegates(ctx, a.ID)
-	for _, d := range delegates {
-		items = append(items, feature.Item{Name: d.Address, Value: d.ID})
-	}
-	return items, err
+func listDelegates(ctx context.Context, s *storage.Store, a storage.Account) ([]feature.Item, error) {
+	return feature.Query(ctx, s, `SELECT a.id, a.address, iif(calendar, 'with the calendar', '')
+		FROM mail_delegate JOIN account a ON a.id = delegate_id WHERE account_id = ? ORDER BY 2`,
+		func(st *sqlite.Stmt) feature.Item {
+			return feature.Item{Name: st.ColumnText(1), Detail: st.ColumnText(2), Value: st.ColumnInt64(0)}
+		}, a.ID)
 }
 
 func removeDelegate(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) error {

@@ -10,6 +10,8 @@ type Change struct {
 	Removed []string `json:"removed"`
 	// Restricted lists the groups to which the account forwards, and to which not everybody may write.
 	Restricted []string `json:"restricted,omitempty"`
+	// CutOff lists what no longer gets the account's mail, because its forward keeps no copy.
+	CutOff []string `json:"cut_off,omitempty"`
 }
 
 type changesKey struct{}

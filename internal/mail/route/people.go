@@ -28,6 +28,19 @@ func (r Route) Names(account int64) bool {
 		!slices.ContainsFunc(r.Until(Step.isAccount), shared)
 }
 
+// Group returns the group of which the first address is a name, or "".
+func (r Route) Group() string {
+	for _, s := range r.Until(func(s Step) bool { return s.Kind == Group }) {
+		if s.Kind == Group {
+			return s.Address
+		}
+		if s.Kind != Alias && s.Kind != Spelling || len(s.Next) != 1 || s.Leaves {
+			break
+		}
+	}
+	return ""
+}
+
 // Forwarder returns the address that answers for the mail which the step passes on: an account for all
 // that its forward sends, and otherwise the alias or group.
 func (s Step) Forwarder() string {

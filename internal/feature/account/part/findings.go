@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"zombiezen.com/go/sqlite"
+
 	"trivet/imap"
 	"trivet/internal/feature"
 	"trivet/internal/feature/reach"
@@ -31,6 +33,8 @@ func (p Accounts) checks() []feature.Check {
 		{Topic: health.Account, Run: check("database-ownerless", p.ownerlessDatabases)},
 		{Topic: health.Account, Run: check("member-missing", p.missingMembers), Slow: true},
 		{Topic: health.Account, Run: check("mail-unread", p.unreadAddresses), Slow: true},
+		{Topic: health.Automation, Run: check("handler-unfed", p.unfedHandlers)},
+		{Topic: health.Automation, Run: check("sender-disabled", p.disabledSenders)},
 		{Topic: health.Account, Run: p.changedMeanings, Slow: true},
 		{Topic: health.Setup, Run: check("capability-unknown", p.unknownCapabilities), Slow: true},
 	}
@@ -73,6 +77,29 @@ func (p Accounts) limitedSenders(ctx context.Context) ([]string, error) {
 func (p Accounts) ownerlessDatabases(ctx context.Context) ([]string, error) {
 	return feature.Query(ctx, p.Store, `SELECT name FROM database WHERE dropped = 0 AND owner_id <> 0
 		AND owner_id NOT IN (SELECT id FROM account) ORDER BY 1`, engine.FirstText)
+}
+
+// unfedHandlers lists the applications' inboxes whose accounts store no mail.
+func (p Accounts) unfedHandlers(ctx context.Context) (names []string, _ error) {
+	inboxes, err := feature.Query(ctx, p.Store, `SELECT DISTINCT a.address, s.name FROM app_inbox
+		JOIN account a ON a.id = account_id JOIN site s ON s.id = site_id ORDER BY 1, 2`,
+		func(st *sqlite.Stmt) feature.Item {
+			return feature.Item{Name: st.ColumnText(0), Detail: st.ColumnText(1)}
+		})
+
+	for _, inbox := range inboxes {
+		passed, failure := reach.OnlyForwards(ctx, p.Store, inbox.Name)
+		if err = cmp.Or(err, failure); passed {
+			names = append(names, inbox.Detail+" ("+inbox.Name+")")
+		}
+	}
+	return names, err
+}
+
+// disabledSenders lists the applications that may send as a disabled account.
+func (p Accounts) disabledSenders(ctx context.Context) ([]string, error) {
+	return feature.Query(ctx, p.Store, `SELECT DISTINCT s.name || ' (' || a.address || ')' FROM app_sender
+		JOIN account a ON a.id = account_id JOIN site s ON s.id = site_id WHERE a.disabled ORDER BY 1`, engine.FirstText)
 }
 
 // unknownCapabilities lists the withheld names that switch nothing off.

@@ -27,12 +27,16 @@ type OffboardRequest struct {
 type Offboarded struct {
 	View
 	Held int `json:"held"` // recipients of the leaver's mail in the queue
+	// Effects says what has become of all that others depend on.
+	Effects []feature.Dependent `json:"effects"`
 }
 
 // offboard deletes no mail. Each step can be repeated, and after the lock-out one that fails does not stop
 // the others.
 func (p Accounts) offboard(ctx context.Context, in OffboardRequest) (out Offboarded, err error) {
+	var before View
 	out.View, err = p.change(ctx, in.Address, func(v View) error {
+		before = v
 		d, err := p.newDeparture(ctx, v.Account, in)
 		if err != nil {
 			return err
@@ -43,12 +47,30 @@ func (p Accounts) offboard(ctx context.Context, in OffboardRequest) (out Offboar
 			return err
 		}
 
-		if err := errors.Join(p.handOver(ctx, d, v.Entries), p.passMailOn(ctx, d, in)); err != nil {
+		err = errors.Join(p.handOver(ctx, d, v.Entries), p.passMailOn(ctx, d, in), p.Calendars.OnBehalfOf(d.Account).Leave(ctx, d.Successor))
+		if err != nil {
 			return fmt.Errorf("%s is locked out, but the rest is incomplete; correct this and repeat: %w", v.Address, err)
 		}
 		return nil
 	})
+
+	out.Effects = effectsOf(before, out.View, !in.NoForward)
 	return out, err
+}
+
+// effectsOf corrects the declared fates by the view after a departure.
+func effectsOf(before, after View, forwards bool) (all []feature.Dependent) {
+	for _, d := range before.Shared {
+		same := func(other feature.Dependent) bool { return other.Kind == d.Kind && other.Name == d.Name }
+		switch remains := slices.ContainsFunc(after.Shared, same); {
+		case d.Fate == feature.Stays && !remains:
+			d.Fate = feature.Ends
+		case remains && !forwards && slices.Contains(after.Fed, d):
+			d.Fate = feature.Stays
+		}
+		all = append(all, d)
+	}
+	return all
 }
 
 // newDeparture checks a request before anything is changed.

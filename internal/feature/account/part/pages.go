@@ -87,6 +87,7 @@ type forwardPage struct {
 	Suspended  string
 	Restricted []string // the groups behind the forward that refuse some senders
 	Others     []string // the aliases and groups whose mail is forwarded too
+	Fed        []feature.Dependent
 	Saved      bool
 	Problem    string
 }
@@ -96,11 +97,12 @@ func (p ownPages) showForward(w http.ResponseWriter, r *http.Request, v *web.Vis
 	suspended, err := mailpart.SuspendedForward(r.Context(), p.Store, v.Account.ID)
 	to, resolveErr := p.Store.Resolve(r.Context(), v.Account.Address)
 	entries, entriesErr := entriesOf(r.Context(), p.Store, v.Account, feature.Addresses)
-	if err := cmp.Or(forwardErr, resolveErr, entriesErr, err); err != nil {
+	fed, fedErr := feature.Fed(r.Context(), p.Store, v.Account)
+	if err := cmp.Or(forwardErr, resolveErr, entriesErr, fedErr, err); err != nil {
 		return err
 	}
 
-	page := forwardPage{Forward: f, Suspended: suspended, Restricted: reach.Restricted(to), Saved: r.URL.Query().Has("done")}
+	page := forwardPage{Forward: f, Suspended: suspended, Restricted: reach.Restricted(to), Fed: fed, Saved: r.URL.Query().Has("done")}
 	for _, e := range entries {
 		if !slices.Contains(page.Others, e.Name) {
 			page.Others = append(page.Others, e.Name)

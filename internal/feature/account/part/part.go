@@ -7,6 +7,7 @@ import (
 	"context"
 	"time"
 
+	"trivet/groupware"
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/internal/mail"
@@ -19,17 +20,18 @@ var (
 	RemoveEntry = control.Spec[EntryRequest, View]{Name: "account.entry.remove", Args: "ADDRESS ID",
 		Summary: "Remove a line of 'account show', such as a rule, a share or a membership"}
 	GrantAccess = control.Spec[AccessRequest, View]{Name: "account.access.add", Args: "ADDRESS COLLEAGUE read|edit|send",
-		Summary: "Let a colleague read all of an account's mail, also organise it, or also send as the account"}
+		Summary: "Let a colleague read all of an account's mail, also organise it, or also send as the account and use its calendar"}
 	RevokeAccess = control.Spec[Colleague, View]{Name: "account.access.remove", Args: "ADDRESS COLLEAGUE",
 		Summary: "End a colleague's access to an account's mail, and the right to send as it"}
 	Offboard = control.Spec[OffboardRequest, Offboarded]{Name: "account.offboard", Args: "ADDRESS SUCCESSOR",
-		Summary: "Lock a leaver out, and pass mail, databases and sites to a successor"}
+		Summary: "Lock a leaver out, and pass mail, shared calendars, databases and sites to a successor"}
 )
 
 // Accounts holds the parts of the node that this feature uses.
 type Accounts struct {
 	*replica.Replica
-	Mail *mail.Service
+	Mail      *mail.Service
+	Calendars *groupware.Service
 	// Lock locks an account out. It returns the number of queued recipients that are now held.
 	Lock func(ctx context.Context, address string) (held int, _ error)
 }

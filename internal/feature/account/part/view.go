@@ -30,6 +30,9 @@ type View struct {
 	SecondFactor bool    `json:"second_factor"`
 	Entries      []Entry `json:"entries"`
 	Logins       []Login `json:"logins"`
+
+	Shared []feature.Dependent `json:"shared"` // what others depend on
+	Fed    []feature.Dependent `json:"fed"`    // what a forward without a copy cuts off
 }
 
 // In returns the entries of some sections.
@@ -69,6 +72,8 @@ const maxLogins = 10
 // ViewOf returns the view of an account.
 func ViewOf(ctx context.Context, s *storage.Store, a storage.Account) (View, error) {
 	entries, entriesErr := entriesOf(ctx, s, a, feature.Sections...)
+	shared, sharedErr := feature.Shared(ctx, s, a)
+	fed, fedErr := feature.Fed(ctx, s, a)
 	credentials, credentialsErr := s.Credentials(ctx, a.Address)
 	second, secondErr := s.SecondFactor(ctx, a.ID)
 	logins, err := feature.Query(ctx, s, `SELECT * FROM (SELECT max(at), service, remote, outcome,
@@ -78,8 +83,8 @@ func ViewOf(ctx context.Context, s *storage.Store, a storage.Account) (View, err
 			return Login{engine.Millis(st.ColumnInt64(0)), st.ColumnText(1), st.ColumnText(2), st.ColumnText(3)}
 		}, a.ID, int64(storage.JournalLogin), maxLogins)
 
-	return View{a, auth.IsNoPassword(credentials.Verifier), len(second.Factors) > 0, entries, logins},
-		cmp.Or(entriesErr, credentialsErr, secondErr, err)
+	return View{a, auth.IsNoPassword(credentials.Verifier), len(second.Factors) > 0, entries, logins, shared, fed},
+		cmp.Or(entriesErr, sharedErr, fedErr, credentialsErr, secondErr, err)
 }
 
 func entriesOf(ctx context.Context, s *storage.Store, a storage.Account, sections ...feature.Section) (all []Entry, _ error) {

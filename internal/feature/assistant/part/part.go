@@ -41,13 +41,14 @@ func Feature(r *replica.Replica, signOn *sso.Service, mail *mail.Service, connec
 }
 
 var accountData = feature.Declare(feature.Data{
-	Kind:    "assistant",
-	Tables:  "assistant_call",
-	List:    listItems,
-	Views:   feature.Show(feature.Access, revokeItem),
-	Lock:    feature.Harmless, // an assistant is a device, and a lock-out revokes all devices
-	Removal: feature.Final,
-	Restore: feature.OmitAccess,
+	Kind:      "assistant",
+	Tables:    "assistant_call",
+	List:      listItems,
+	Views:     feature.Show(feature.Access, revokeItem),
+	Lock:      feature.Harmless, // an assistant is a device, and a lock-out revokes all devices
+	Removal:   feature.Final,
+	Departure: feature.Ends,
+	Restore:   feature.OmitAccess,
 })
 
 func listItems(ctx context.Context, s *storage.Store, account storage.Account) (items []feature.Item, _ error) {

@@ -57,9 +57,29 @@ func (p Reach) Reporting(name string, do control.Operation) control.Operation {
 		if err == nil {
 			*into, err = before.Changes(ctx, p.Store)
 		}
+		for i := 0; i < len(*into) && err == nil; i++ {
+			err = p.noteCutOff(ctx, &(*into)[i])
+		}
 		if err != nil {
 			p.Log.Warn("cannot tell whom a change affects", "error", err)
 		}
 		return result, failure
 	}
+}
+
+// noteCutOff adds to the change of an account what its forward cuts off.
+func (p Reach) noteCutOff(ctx context.Context, c *route.Change) error {
+	if passed, err := reach.OnlyForwards(ctx, p.Store, c.Address); !passed {
+		return err
+	}
+	a, err := p.Store.AccountByAddress(ctx, c.Address)
+	if err != nil {
+		return err
+	}
+
+	fed, err := feature.Fed(ctx, p.Store, a)
+	for _, d := range fed {
+		c.CutOff = append(c.CutOff, d.String())
+	}
+	return err
 }

@@ -44,13 +44,15 @@ func findings(ctx context.Context, store *storage.Store) (all []health.Finding) 
 
 var accountData = feature.Declare(
 	feature.Data{
-		Kind:    "sieve-script",
-		Tables:  "sieve_script",
-		Views:   []feature.View{{Section: feature.Delivery, List: listActive, Remove: deactivateScript}},
-		Lock:    suspendScript,
-		Removal: feature.Undoable,
-		List:    listScripts,
-		Restore: restoreScript,
+		Kind:      "sieve-script",
+		Tables:    "sieve_script",
+		Views:     []feature.View{{Section: feature.Delivery, List: listActive, Remove: deactivateScript}},
+		Lock:      suspendScript,
+		Removal:   feature.Undoable,
+		Departure: feature.Stays,
+		Fed:       listActive,
+		List:      listScripts,
+		Restore:   restoreScript,
 	},
 	feature.Records("sieve_recipient sieve_mark"),
 )

@@ -38,12 +38,13 @@ func Feature(store *storage.Store) feature.Part {
 }
 
 var accountData = feature.Declare(feature.Data{
-	Kind:    "note",
-	Tables:  "note",
-	List:    list,
-	Lock:    feature.Review,
-	Removal: feature.Undoable,
-	Restore: feature.Omit("write it again"),
+	Kind:      "note",
+	Tables:    "note",
+	List:      list,
+	Lock:      feature.Review,
+	Removal:   feature.Undoable,
+	Departure: feature.Stays,
+	Restore:   feature.Omit("write it again"),
 })
 
 var list = feature.Select("SELECT text, status FROM note WHERE account_id = ?")
