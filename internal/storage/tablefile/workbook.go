@@ -2,14 +2,11 @@
 package tablefile
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"strconv"
 	"strings"
-	"time"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -27,9 +24,7 @@ const (
 	// maxUnpacked limits the XML of a workbook, which is built in memory, in bytes.
 	maxUnpacked = 64 << 20
 	// cellBytes estimates the XML around each value.
-	cellBytes = 40
-	// exactDigits is how many digits of a number a spreadsheet keeps.
-	exactDigits = 15
+	cellBytes   = 40
 	columnWidth = 20 // characters, enough for a time
 	sheetName   = "Sheet1"
 )
@@ -41,47 +36,30 @@ type Writer interface {
 	Flush() error
 }
 
-// Workbook writes one sheet. Text is stored as text, so it never runs as a formula. What a spreadsheet would
-// round is stored as text too, and what it cannot hold is an error.
+// Workbook writes one sheet for calculating: numbers and times are the spreadsheet's own, even if it rounds
+// them. Text never runs as a formula, and what a sheet cannot hold is an error.
 type Workbook struct {
-	to     io.Writer
-	types  []string
-	file   *excelize.File
-	stream *excelize.StreamWriter
-	memory database.Reservation
-
-	dateStyle, timeStyle int
-	rows, bytes          int
+	to      io.Writer
+	columns []column
+	rows    [][]any // they wait until the kind of each column is known; the first is the header
+	bytes   int
+	memory  database.Reservation
 }
 
 // NewWorkbook returns a workbook for columns of some SQL types. It writes nothing before Flush, and must be closed.
 func NewWorkbook(to io.Writer, types []string) *Workbook {
-	// Without a directory, the library makes no temporary file, which encryption at rest would not cover.
-	return &Workbook{to: to, types: types, file: excelize.NewFile(excelize.Options{TmpDir: os.DevNull})}
+	w := &Workbook{to: to}
+	for _, declared := range types {
+		w.columns = append(w.columns, newColumn(strings.ToLower(declared)))
+	}
+	return w
 }
 
 // Close releases the workbook's memory.
 func (w *Workbook) Close() { w.memory.Release() }
 
 // Header begins the sheet with the names of the columns, which stay in view.
-func (w *Workbook) Header(names []string) (err error) {
-	if w.dateStyle, err = w.file.NewStyle(&excelize.Style{CustomNumFmt: new("yyyy-mm-dd")}); err != nil {
-		return err
-	}
-	if w.timeStyle, err = w.file.NewStyle(&excelize.Style{CustomNumFmt: new("yyyy-mm-dd hh:mm:ss")}); err != nil {
-		return err
-	}
-
-	if w.stream, err = w.file.NewStreamWriter(sheetName); err != nil {
-		return err
-	}
-	if err := w.stream.SetColWidth(1, max(len(names), 1), columnWidth); err != nil {
-		return err
-	}
-	if err := w.stream.SetPanes(&excelize.Panes{Freeze: true, YSplit: 1, TopLeftCell: "A2", ActivePane: "bottomLeft"}); err != nil {
-		return err
-	}
-
+func (w *Workbook) Header(names []string) error {
 	cells := make([]any, len(names))
 	for i, name := range names {
 		cells[i] = name
@@ -93,32 +71,35 @@ func (w *Workbook) Header(names []string) (err error) {
 func (w *Workbook) Write(row []any) error {
 	cells := make([]any, len(row))
 	for i, v := range row {
-		cells[i] = w.cell(v, strings.ToLower(w.types[i]))
+		switch value := v.(type) {
+		case []byte:
+			v = csvfile.Hex(value)
+		case string:
+			v = strings.Clone(value) // the caller may reuse its memory
+		}
+		w.columns[i].observe(v)
+		cells[i] = v
 	}
 	return w.add(cells)
 }
 
 func (w *Workbook) add(cells []any) error {
-	w.rows++
+	w.rows = append(w.rows, cells)
 
 	size := cellBytes * len(cells)
 	for i, cell := range cells {
 		text, _ := cell.(string)
 		if problem := problemOf(text); problem != "" {
-			return tooMuch("row %d, column %d %s, which a workbook cannot hold", w.rows, i+1, problem)
+			return tooMuch("row %d, column %d %s, which a workbook cannot hold", len(w.rows), i+1, problem)
 		}
 		size += len(text)
 	}
 
 	w.bytes += size
-	if w.bytes > maxUnpacked || w.rows > excelize.TotalRows {
+	if w.bytes > maxUnpacked || len(w.rows) > excelize.TotalRows {
 		return tooMuch("a workbook is limited to %d rows and %d MiB before packing", excelize.TotalRows, maxUnpacked>>20)
 	}
-	if err := w.memory.Take(3 * int64(size)); err != nil { // the library's buffer grows by copying
-		return err
-	}
-
-	return w.stream.SetRow("A"+strconv.Itoa(w.rows), cells)
+	return w.memory.Take(4 * int64(size)) // for the rows, and the library's buffer, which grows by copying
 }
 
 func tooMuch(format string, args ...any) error {
@@ -143,61 +124,50 @@ func problemOf(text string) string {
 	return ""
 }
 
-// cell converts a value for the library.
-func (w *Workbook) cell(v any, declared string) any {
-	switch v := v.(type) {
-	case int64:
-		return numberCell(strconv.FormatInt(v, 10))
-	case json.Number:
-		if declared == "double precision" { // a spreadsheet's own type
-			f, _ := v.Float64()
-			return f
-		}
-		return numberCell(string(v))
-	case []byte:
-		return csvfile.Hex(v)
-	case string:
-		if strings.HasPrefix(declared, "date") || strings.HasPrefix(declared, "timestamp") {
-			return w.timeCell(v)
-		}
-	}
-	return v
-}
-
-// numberCell returns a number as a float, or as text if it has too many digits.
-func numberCell(text string) any {
-	f, err := strconv.ParseFloat(text, 64)
-	digits := strings.Trim(strings.Replace(text, ".", "", 1), "-0")
-	if err != nil || len(digits) > exactDigits || math.Abs(f) >= math.Pow10(exactDigits) {
-		return text
-	}
-	return f
-}
-
-// firstDate is the first about which spreadsheets agree.
-var firstDate = time.Date(1900, 3, 1, 0, 0, 0, 0, time.UTC)
-
-// timeCell returns a date, or a time in UTC to the second, as a spreadsheet's own. Any other stays text.
-func (w *Workbook) timeCell(text string) any {
-	layout := time.DateOnly
-	style := w.dateStyle
-	if len(text) > len(layout) {
-		layout = time.DateTime
-		style = w.timeStyle
-	}
-
-	plain := strings.TrimSuffix(strings.TrimSuffix(text, "+00:00"), "+00")
-	t, err := time.Parse(layout, strings.Replace(plain, "T", " ", 1))
-	if err != nil || t.Before(firstDate) || t.Nanosecond() != 0 {
-		return text
-	}
-	return excelize.Cell{StyleID: style, Value: t}
-}
-
 // Flush writes the file.
 func (w *Workbook) Flush() error {
-	if err := w.stream.Flush(); err != nil {
+	// Without a directory, the library makes no temporary file, which encryption at rest would not cover.
+	file := excelize.NewFile(excelize.Options{TmpDir: os.DevNull})
+	stream, err := w.begin(file)
+	if err != nil {
 		return err
 	}
-	return w.file.Write(w.to)
+
+	for n, row := range w.rows[1:] {
+		for i, v := range row {
+			row[i] = w.columns[i].cell(v)
+		}
+		if err := stream.SetRow("A"+strconv.Itoa(n+2), row); err != nil {
+			return err
+		}
+		clear(row)
+	}
+
+	if err := stream.Flush(); err != nil {
+		return err
+	}
+	return file.Write(w.to)
+}
+
+// begin defines the styles of the columns, and writes the header.
+func (w *Workbook) begin(file *excelize.File) (_ *excelize.StreamWriter, err error) {
+	for i, c := range w.columns {
+		if format := formats[c.kind]; format != "" {
+			if w.columns[i].style, err = file.NewStyle(&excelize.Style{CustomNumFmt: &format}); err != nil {
+				return nil, err
+			}
+		}
+	}
+
+	stream, err := file.NewStreamWriter(sheetName)
+	if err != nil {
+		return nil, err
+	}
+	if err := stream.SetColWidth(1, max(len(w.columns), 1), columnWidth); err != nil {
+		return nil, err
+	}
+	if err := stream.SetPanes(&excelize.Panes{Freeze: true, YSplit: 1, TopLeftCell: "A2", ActivePane: "bottomLeft"}); err != nil {
+		return nil, err
+	}
+	return stream, stream.SetRow("A1", w.rows[0])
 }
