@@ -15,8 +15,8 @@ func (s *Shell) mountAccount() {
 	s.Mount("POST /account/password", Access{Role: User, Body: maxLoginBody}, s.changePassword)
 	s.Mount("POST /account/sessions/end", Access{Role: User}, s.endSession)
 	s.AddSettings(sidebar.Account,
-		sidebar.Link{Path: "/account", Label: "account.title", Icon: "person"},
-		sidebar.Link{Path: "/account/security", Label: "security.title", Icon: "shield"})
+		sidebar.Link{Path: "/account", Label: "account.title"},
+		sidebar.Link{Path: "/account/security", Label: "security.title"})
 	s.mountSecurity()
 	s.mountAppPasswords()
 }

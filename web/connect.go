@@ -19,7 +19,7 @@ type connectPage struct {
 
 func (s *Shell) mountConnect(directory Directory) {
 	page := s.LazyPage(ownTemplates, "templates/connect.html", "templates/programs.html")
-	s.AddSettings(sidebar.Device, sidebar.Link{Path: connectPath, Label: "settings.connect", Icon: "server"})
+	s.AddSettings(sidebar.Device, sidebar.Link{Path: connectPath, Label: "settings.connect", First: true})
 	s.Mount("GET "+connectPath, Access{Role: User}, func(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		domain := textutil.DomainOf(v.Account.Address)
 		services, _, err := directory(r.Context(), domain)

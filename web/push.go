@@ -36,7 +36,7 @@ func (s *Shell) MountPush(pusher Pusher) error {
 	page := s.LazyPage(ownTemplates, "templates/push.html")
 	p := pushPages{s, pusher, page}
 	user := Access{Role: User, Body: maxLoginBody}
-	s.AddSettings(sidebar.Account, sidebar.Link{Path: pushPath, Label: "push.title", Icon: "bell"})
+	s.AddSettings(sidebar.Account, sidebar.Link{Path: pushPath, Label: "push.title"})
 	s.Mount("GET "+pushPath, user, p.show)
 	s.Mount("POST "+pushPath, user, p.subscribe)
 	s.Mount("POST "+pushPath+"/off", user, p.unsubscribe)

@@ -145,7 +145,7 @@ type Shell struct {
 	pages     pages
 	now       func() time.Time
 	sources   []SearchSource
-	settings  [len(settingsLabels)][]sidebar.Link
+	settings  [len(settingsEntries)][]sidebar.Link
 	sides     []sideBar
 	patterns  []string // patterns that a browser can navigate to
 

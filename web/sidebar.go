@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 
@@ -13,12 +14,20 @@ type sideBar func(r *http.Request, v *Visit) []sidebar.Group
 // AddSideBar adds a side bar for Trivet's own pages. It must be called before pages are served.
 func (s *Shell) AddSideBar(side sideBar) { s.sides = append(s.sides, side) }
 
-var settingsLabels = [...]string{"mail.settings", "account.devices", "mail.title", "settings.groupware", "settings.advanced"}
+// settingsEntries has the label and the icon of each [sidebar.Heading].
+var settingsEntries = [...]sidebar.Link{
+	{Label: "account.title", Icon: "person"}, {Label: "account.devices", Icon: "server"},
+	{Label: "settings.mail", Icon: "draft"}, {Label: "settings.incoming", Icon: "inbox"},
+	{Label: "mail.tab-folders", Icon: "folder"}, {Label: "mail.tab-moving", Icon: "down"},
+	{Label: "settings.groupware", Icon: "clock"}, {Label: "settings.advanced", Icon: "code"},
+}
+
+const settingsLabel = "mail.settings"
 
 // AddSettings lists pages among the user's settings and in the search. They and the pages below them
 // get the side bar of the settings. It must be called before pages are served.
 func (s *Shell) AddSettings(heading sidebar.Heading, pages ...sidebar.Link) {
-	source := SearchSource{Label: "mail.settings"}
+	source := SearchSource{Label: settingsLabel}
 	for _, page := range pages {
 		listed := s.settings[heading]
 		at := slices.IndexFunc(listed, func(other sidebar.Link) bool { return page.First && !other.First })
@@ -45,18 +54,30 @@ func (s *Shell) side(r *http.Request, v *Visit) []sidebar.Group {
 		}
 	}
 
-	var groups []sidebar.Group
-	for group, items := range s.settings {
-		if len(items) > 0 {
-			groups = append(groups, sidebar.Group{Label: settingsLabels[group], Items: items,
-				Folded: sidebar.Heading(group) == sidebar.Advanced})
-		}
-	}
-
-	if nearest(groups, r.URL.Path) == "" {
+	if tabs, _ := s.settingsTabs(r.URL.Path); tabs == nil {
 		return nil
 	}
-	return groups
+
+	group := sidebar.Group{Label: settingsLabel}
+	for heading, entry := range settingsEntries {
+		if pages := s.settings[heading]; len(pages) > 0 {
+			entry.Path = pages[0].Path
+			group.Items = append(group.Items, entry)
+		}
+	}
+	return []sidebar.Group{group}
+}
+
+// settingsTabs returns the settings under the heading of a page, and the path of the one that shows the page.
+func (s *Shell) settingsTabs(page string) (tabs []sidebar.Link, current string) {
+	path := nearest([]sidebar.Group{{Items: slices.Concat(s.settings[:]...)}}, page)
+	for _, pages := range s.settings {
+		if i := slices.IndexFunc(pages, func(l sidebar.Link) bool { return l.Path == path }); i >= 0 {
+			tabs = slices.DeleteFunc(slices.Clone(pages), func(l sidebar.Link) bool { return l.PartOf != "" })
+			return tabs, cmp.Or(pages[i].PartOf, path)
+		}
+	}
+	return nil, ""
 }
 
 // nearest returns the longest path of an item that is at or above a page, or "".
@@ -73,14 +94,26 @@ func nearest(groups []sidebar.Group, page string) (path string) {
 
 // InSettings reports whether this page has the side bar of the settings.
 func (p pageContext) InSettings() bool {
-	return !p.View.App && len(p.Side) > 0 && p.Side[0].Label == settingsLabels[0]
+	return !p.View.App && len(p.Side) > 0 && p.Side[0].Label == settingsLabel
 }
 
 // Here returns the path of the side bar's item for this page.
-func (p pageContext) Here() string { return nearest(p.Side, p.Path) }
+func (p pageContext) Here() string {
+	if tabs := p.Tabs(); tabs.Items != nil {
+		return tabs.Items[0].Path
+	}
+	return nearest(p.Side, p.Path)
+}
 
-// Within reports whether this page belongs to a group of the side bar.
-func (p pageContext) Within(g sidebar.Group) bool {
-	here := p.Here()
-	return slices.ContainsFunc(g.Items, func(item sidebar.Link) bool { return item.Path == here })
+type pageTabs struct {
+	Items   []sidebar.Link
+	Current string // a path
+}
+
+// Tabs returns the settings that share this page's item in the side bar.
+func (p pageContext) Tabs() (t pageTabs) {
+	if p.InSettings() {
+		t.Items, t.Current = p.shell.settingsTabs(p.Path)
+	}
+	return t
 }

@@ -25,7 +25,7 @@ type connectionsPage struct {
 // Mount adds the page on which users see their connections and close one.
 func (s *Service) Mount(shell *web.Shell) {
 	page, user := shell.LazyPage(templates, "templates/connections.html"), web.Access{Role: web.User}
-	shell.AddSettings(sidebar.Device, sidebar.Link{Path: pagePath, Label: "connection.title", Icon: "list"})
+	shell.AddSettings(sidebar.Device, sidebar.Link{Path: pagePath, Label: "connection.title"})
 	shell.Mount("GET "+pagePath, user, func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 		open := s.list(r.Context(), v.Account.ID)
 		// Browsers are listed by their sessions at /account, and this request is one of theirs.

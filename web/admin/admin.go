@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"errors"
@@ -168,11 +169,12 @@ func (c *call) askAll(all []question) error {
 type view struct {
 	*call
 	Groups []group
+	Tabs   []*section // the pages that share this one's entry in the sidebar
 	Data   any
 	Title  string
 }
 
-// group is a heading of the sidebar with its sections.
+// group is a part of the sidebar with its sections.
 type group struct {
 	Label string
 	Rooms []*section
@@ -192,6 +194,9 @@ func (v view) Key() string {
 
 // In reports whether the current page is at or below a sidebar path.
 func (v view) In(path string) bool {
+	if len(v.Tabs) > 0 {
+		return path == v.Tabs[0].path
+	}
 	return v.req.URL.Path == path || path != "/admin" && strings.HasPrefix(v.req.URL.Path, path+"/")
 }
 
@@ -233,7 +238,7 @@ func (a *Admin) show(w http.ResponseWriter, c *call, section *section) error {
 	if err != nil {
 		return err
 	}
-	v := view{call: c, Data: data, Title: section.Label, Groups: a.groups(c)}
+	v := view{call: c, Data: data, Title: section.Label, Groups: a.groups(c), Tabs: a.tabs(c, section)}
 	if v.Title == "" {
 		v.Title = c.req.PathValue("name")
 	}
@@ -258,6 +263,19 @@ func (a *Admin) groups(c *call) []group {
 		}
 		last := &all[len(all)-1]
 		last.Rooms = append(last.Rooms, r)
+	}
+	return all
+}
+
+// tabs returns the pages under the same entry of the sidebar, if the visitor may see several.
+func (a *Admin) tabs(c *call, of *section) (all []*section) {
+	for _, r := range a.sections {
+		if cmp.Or(r.tabOf, r.path) == cmp.Or(of.tabOf, of.path) && (c.scope.all || r.scoped) {
+			all = append(all, r)
+		}
+	}
+	if len(all) == 1 {
+		return nil
 	}
 	return all
 }
@@ -367,7 +385,9 @@ type section struct {
 	path     string // ServeMux pattern without the method
 	Label    string // catalogue key of the title; empty: the name in the URL
 	Sign     string // icon name; empty: the page is not in the sidebar
-	group    string // catalogue key of its sidebar heading
+	group    string // catalogue key of its group in the sidebar
+	entry    string // catalogue key of its name in the sidebar; empty: Label
+	tabOf    string // path of the section whose entry in the sidebar it shares
 	template string
 	step     string // template of a step of the setup wizard, which may use parts of template
 	scoped   bool   // also open to domain administrators
@@ -387,6 +407,9 @@ func (r *section) files() []string {
 	}
 	return files
 }
+
+// Entry returns the catalogue key of the section's name in the sidebar.
+func (r *section) Entry() string { return cmp.Or(r.entry, r.Label) }
 
 // Path returns the section's URL path.
 func (r *section) Path() string { return r.path }

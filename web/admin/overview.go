@@ -96,6 +96,7 @@ const mostWarnings = 10
 
 // warnings returns the problems among some findings, the worst first.
 func (c *call) warnings(found findings) (all []warning) {
+	found = found.withOneAboutDNS()
 	found.sort()
 	for _, f := range found[:found.Bad()] {
 		subject := c.Say(f.Texts.Check)
@@ -113,6 +114,20 @@ func (c *call) warnings(found findings) (all []warning) {
 		all = append(all[:mostWarnings], warning{Text: more, Path: "/admin/health"})
 	}
 	return all
+}
+
+// withOneAboutDNS leaves out the warnings about failed lookups if the resolver's own failure explains
+// them, and otherwise all but the first.
+func (all findings) withOneAboutDNS() findings {
+	explained := slices.ContainsFunc(all, func(f finding) bool { return f.Texts.Advice.Key == "finding.resolver-advice" })
+	unanswered := warnsOf("finding.dns-silent", "finding.port25-untried")
+
+	return slices.DeleteFunc(all, func(f finding) bool {
+		follows := unanswered(f) || warnsOf("finding.unknown")(f) && f.Texts.Advice.Key == "finding.dnssec-advice"
+		repeats := follows && explained
+		explained = explained || follows
+		return repeats
+	})
 }
 
 type healthPage struct {

@@ -20,3 +20,17 @@ func TestOverviewLimitsItsWarnings(t *testing.T) {
 		t.Errorf("%d warnings, want the first %d different ones:\n%s", got, mostWarnings, page)
 	}
 }
+
+func TestOverviewWarnsOnceOfAMissingResolver(t *testing.T) {
+	const lookup = `{"status":"warn","texts":{"found":{"key":"finding.dns-silent","args":["trouble %d"]}}}`
+	const resolver = `,{"status":"fail","texts":{"found":{"args":["trouble 0"]},"advice":{"key":"finding.resolver-advice"}}}`
+
+	for cause, want := range map[string]string{"": "trouble 1", resolver: "trouble 0"} {
+		b := newBench(t).as("root@example.org")
+		b.answers["doctor.quick"] = fmt.Sprintf("["+lookup+","+lookup+"%s]", 1, 2, cause)
+
+		if _, page := b.get("/admin"); strings.Count(page, "trouble ") != 1 || !strings.Contains(page, want) {
+			t.Errorf("want only %s:\n%s", want, page)
+		}
+	}
+}

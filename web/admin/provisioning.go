@@ -69,6 +69,8 @@ func (provisioningPage) Count(value any) int {
 	return n
 }
 
+func loadImport(*call) (any, error) { return provisioningPage{}, nil }
+
 func loadProvisioning(c *call) (any, error) {
 	p := provisioningPage{Roles: []string{"read", "accounts", "remove", "aliases", "domains"}}
 	return &p, c.ask("api.token.list", object{}, &p.Tokens)

@@ -2,7 +2,7 @@ package admin
 
 import "trivet/web"
 
-// searchSource offers the pages of the side bar in the command palette.
+// searchSource offers the pages of the side bar, and their tabs, in the command palette.
 func (a *Admin) searchSource() web.SearchSource {
 	source := web.SearchSource{Label: "admin.title", Order: 5}
 	for _, s := range a.sections {
@@ -10,7 +10,7 @@ func (a *Admin) searchSource() web.SearchSource {
 		if s.scoped {
 			item.Role, item.Unless = web.User, a.outsider
 		}
-		if s.Sign != "" {
+		if s.Sign != "" || s.tabOf != "" {
 			source.Commands = append(source.Commands, item)
 		}
 	}

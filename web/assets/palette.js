@@ -53,6 +53,8 @@ dialog.addEventListener("keydown", (e) => {
 });
 field.addEventListener("input", () => send("text"));
 dialog.querySelector("button")?.addEventListener("click", close);
-document.getElementById("open-palette")?.addEventListener("click", open);
+for (const link of document.querySelectorAll("#open-palette, [data-palette]")) {
+  link.addEventListener("click", open);
+}
 addEventListener("keydown", (e) => !e.defaultPrevented && isShortcut(e) && open(e));
 addEventListener("pagehide", close);

@@ -28,7 +28,7 @@ type Config struct {
 
 // Mount adds the pages.
 func Mount(cfg Config) {
-	cfg.Shell.AddSettings(sidebar.Advanced, sidebar.Link{Path: hooksPath, Label: "webhook.title", Icon: "route"})
+	cfg.Shell.AddSettings(sidebar.Advanced, sidebar.Link{Path: hooksPath, Label: "webhook.title"})
 	cfg.mount(hooksPath, "webhooks.html", "webhook.title", func(r *request) page { return &hooksPage{request: r} })
 	cfg.mount(hooksPath+"/{name}", "webhook.html", "webhook.title",
 		func(r *request) page { return &hookPage{request: r} })

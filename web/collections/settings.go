@@ -59,8 +59,8 @@ func Mount(cfg Config) error {
 		s.mount("POST", "/{id}/import", maxUpload, (*page).importFile)
 	}
 	cfg.Shell.AddSettings(sidebar.Groupware,
-		sidebar.Link{Path: "/calendar/settings", Label: "calendar.settings", Icon: "clock"},
-		sidebar.Link{Path: "/contacts/settings", Label: "contacts.settings", Icon: "at"})
+		sidebar.Link{Path: "/calendar/settings", Label: "calendar.settings"},
+		sidebar.Link{Path: "/contacts/settings", Label: "contacts.settings"})
 	return cfg.Shell.AddAssets(files, "assets")
 }
 

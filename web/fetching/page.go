@@ -39,7 +39,7 @@ type Config struct {
 // Mount adds the page.
 func Mount(cfg Config) {
 	t := cfg.Shell.LazyPage(files, "templates/*.html")
-	cfg.Shell.AddSettings(sidebar.Mail, sidebar.Link{Path: path, Label: "fetch.title", Icon: "inbox"})
+	cfg.Shell.AddSettings(sidebar.Import, sidebar.Link{Path: path, Label: "fetch.title"})
 	for pattern, act := range map[string]func(*page) (next string, err error){
 		"GET " + path:               (*page).show,
 		"POST " + path:              (*page).add,

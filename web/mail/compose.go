@@ -258,6 +258,11 @@ func (m *composer) tidy(w http.ResponseWriter, r *http.Request, _ *web.Visit) er
 	if err := reserveForForm(r); err != nil {
 		return err
 	}
-	_, _ = io.WriteString(w, richtext.Tidy(html)) // fails only when the client has gone away
+
+	tidy, whole := richtext.Paste(html)
+	if !whole {
+		w.Header().Set("Trivet-Omitted", "1")
+	}
+	_, _ = io.WriteString(w, tidy) // fails only when the client has gone away
 	return nil
 }

@@ -2,6 +2,7 @@ package mail
 
 import (
 	"cmp"
+	"context"
 	"io"
 	"net/http"
 	"net/mail"
@@ -53,7 +54,25 @@ func (b *addressBook) at(page int) string {
 // contactResults has the key of the text for the result of each action.
 var contactResults = map[string]string{"saved": "mail.contact-saved", "removed": "mail.contact-removed"}
 
+// hasAddressBooks reports whether the pages below /contacts replace the webmail's own list.
+func (m *Room) hasAddressBooks() bool { return m.calendars != nil && m.calendars.Available() }
+
+// awaitsCards reports whether an account may have contacts that are not yet in its address book.
+func (m *Room) awaitsCards(ctx context.Context, account int64) bool {
+	store, ok := m.store.(*storage.Store)
+	if !ok {
+		return true
+	}
+
+	rows, err := store.Collections.Unadopted(ctx, account-1)
+	return err != nil || len(rows) > 0 && rows[0].Account == account
+}
+
 func (m *Room) listContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+	if m.hasAddressBooks() && !m.awaitsCards(r.Context(), v.Account.ID) {
+		return redirect(w, r, "/contacts?"+r.URL.RawQuery)
+	}
+
 	b := &addressBook{Done: contactResults[r.URL.Query().Get("done")]}
 	b.N, _ = strconv.Atoi(r.URL.Query().Get("n")) // 0 if it is malformed
 	return m.showContacts(w, r, v, b, "", http.StatusOK)

@@ -11,6 +11,7 @@ import (
 
 	"trivet/format/contacts"
 	"trivet/storage"
+	"trivet/storage/collection"
 	"trivet/web"
 )
 
@@ -29,6 +30,9 @@ type bookImport struct {
 
 	Odd     []contacts.Card // the first that are skipped or have a wrong address
 	MoreOdd int
+
+	Whole    bool     // the cards went into an address book, with all their fields
+	Problems []string // of those, in English
 }
 
 // importContacts streams an address book, which photos can make too large for memory. It refuses
@@ -36,6 +40,10 @@ type bookImport struct {
 func (m *Room) importContacts(
 	r *http.Request, v *web.Visit, file io.Reader,
 ) (*bookImport, error) {
+	if m.hasAddressBooks() {
+		return m.importCards(r, v, file)
+	}
+
 	kept, err := m.store.Contacts(r.Context(), v.Account.ID)
 	if err != nil {
 		return nil, err
@@ -54,6 +62,19 @@ func (m *Room) importContacts(
 		return nil, err
 	}
 	return in, nil
+}
+
+// importCards imports a file into the default address book.
+func (m *Room) importCards(r *http.Request, v *web.Visit, file io.Reader) (*bookImport, error) {
+	user := m.calendars.For(v.Account)
+	book, err := user.Default(r.Context(), collection.Cards)
+	if err != nil {
+		return nil, err
+	}
+
+	done, err := user.Import(r.Context(), book.ID, file)
+	return &bookImport{Whole: true, Found: done.Found, Imported: done.Saved(), Already: done.Unchanged, Skipped: done.Skipped,
+		Problems: append(done.Problems, done.Notes...)}, err
 }
 
 func (in *bookImport) add(c contacts.Card) error {

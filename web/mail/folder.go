@@ -17,8 +17,7 @@ type folder struct {
 	service.Mailbox
 	Label string // a key of the catalogue, or the last level of the name
 	Sign  string // the folder's icon
-	Depth int
-	rank  int // in the side bar; folders of equal rank are sorted by name
+	rank  int    // in the side bar; folders of equal rank are sorted by name
 }
 
 // standardFolders are the folders that every account has, in the order of the side bar.
@@ -42,7 +41,7 @@ func newFolder(b service.Mailbox) folder {
 		return folder{Mailbox: b, Label: "mail.snoozed", Sign: "clock"}
 	}
 	return folder{Mailbox: b, Label: b.Name[strings.LastIndex(b.Name, storage.Delimiter)+1:],
-		Sign: "folder", Depth: strings.Count(b.Name, storage.Delimiter), rank: len(standardFolders)}
+		Sign: "folder", rank: len(standardFolders)}
 }
 
 // virtualFolder stands for a list that spans folders. It offers every action; the service checks
@@ -63,9 +62,6 @@ func (f folder) Shortcut() string {
 		service.UseInbox: "gi", storage.UseSent: "gt", storage.UseDrafts: "gd",
 	}[f.Use()]
 }
-
-// Indent returns the level of indentation in the side bar.
-func (f folder) Indent() int { return min(f.Depth, 4) }
 
 // Count returns the number in the side bar: all messages for Drafts, and otherwise the unread ones
 // where those matter.
@@ -126,6 +122,36 @@ func (m *backend) folders(ctx context.Context, v *web.Visit) (folderList, error)
 			strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)))
 	})
 	return all, err
+}
+
+// branch is a folder of the side bar, with those in it.
+type branch struct {
+	folder
+	Open     bool // its list is shown
+	Children []*branch
+}
+
+// Tree returns the standard folders and those without a listed ancestor. The label of any other folder is
+// the rest of its name below its nearest listed ancestor.
+func (all folderList) Tree(current int64) (roots []*branch) {
+	type place struct{ owner, name string }
+	branches := map[place]*branch{}
+	for _, f := range all {
+		branches[place{f.Owner, f.Name}] = &branch{folder: f, Open: f.ID == current}
+	}
+
+	for _, f := range all {
+		b, siblings := branches[place{f.Owner, f.Name}], &roots
+		for end := len(f.Name); end > 0 && f.Custom() && !f.Snoozed() && siblings == &roots; {
+			end = strings.LastIndex(f.Name[:end], storage.Delimiter)
+			b.Label = f.Name[end+1:]
+			if parent := branches[place{f.Owner, f.Name[:max(end, 0)]}]; parent != nil {
+				siblings = &parent.Children
+			}
+		}
+		*siblings = append(*siblings, b)
+	}
+	return roots
 }
 
 func (all folderList) where(keep func(folder) bool) folderList {

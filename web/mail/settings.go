@@ -18,6 +18,7 @@ import (
 // settings is the data of the settings page.
 type settings struct {
 	Tab        string
+	Parts      []string
 	Done       bool
 	Identities []identity
 	Rules      *rulesPage
@@ -65,20 +66,43 @@ func (*pageData) Keys() []Key {
 	}
 }
 
+// tabs lists the pages of settings, each with its parts. A part's own address shows the page with that part first.
+var tabs = []struct {
+	heading sidebar.Heading
+	parts   []string
+}{
+	{sidebar.Mail, []string{firstTab, "templates"}}, {sidebar.Mail, []string{"reading", "keys"}},
+	{sidebar.Incoming, []string{"filters"}}, {sidebar.Incoming, []string{"vacation"}},
+	{sidebar.Folders, []string{"folders", "labels", "sharing"}}, {sidebar.Import, []string{transferTab}},
+}
+
+func (m *backend) lacks(part string) bool {
+	return m.basic && (part == "templates" || part == "sharing")
+}
+
 // addSettings lists the webmail's pages among the user's settings.
 func (m *backend) addSettings() {
-	for _, tab := range []struct{ name, icon string }{
-		{firstTab, "draft"}, {"reading", "eye"}, {"templates", "copy"}, {"filters", "sort"}, {"vacation", "reply"},
-		{"folders", "folder"}, {"labels", "label"}, {"sharing", "forward"}, {"keys", "keyboard"}, {transferTab, "down"},
-	} {
-		page := sidebar.Link{Path: "/mail/settings", Label: "mail.tab-" + tab.name, Icon: tab.icon, First: true}
-		if tab.name != firstTab {
-			page.Path += "/" + tab.name
-		}
-		if !m.basic || tab.name != "templates" && tab.name != "sharing" {
-			m.shell.AddSettings(sidebar.Mail, page)
+	for _, tab := range tabs {
+		whole := ""
+		for _, part := range slices.DeleteFunc(slices.Clone(tab.parts), m.lacks) {
+			path := strings.TrimSuffix("/mail/settings/"+part, "/"+firstTab)
+			m.shell.AddSettings(tab.heading, sidebar.Link{Path: path, Label: "mail.tab-" + part, First: true, PartOf: whole})
+			whole = cmp.Or(whole, path)
 		}
 	}
+}
+
+// partsWith returns a part, and then the others of its page.
+func (m *backend) partsWith(part string) []string {
+	parts := []string{part}
+	for _, tab := range tabs {
+		for _, other := range tab.parts {
+			if slices.Contains(tab.parts, part) && other != part && !m.lacks(other) {
+				parts = append(parts, other)
+			}
+		}
+	}
+	return parts
 }
 
 // firstTab is shown at /mail/settings.
@@ -104,8 +128,11 @@ func (m *settingsPages) renderSettings(
 		return err
 	}
 	s := &settings{Tab: cmp.Or(r.PathValue("tab"), firstTab), Done: r.URL.Query().Get("done") == "1"}
-	if err := m.readTab(r, v, p, s, importErr); err != nil {
-		return err
+	s.Parts = m.partsWith(s.Tab)
+	for _, part := range s.Parts {
+		if err := m.readPart(r, v, p, s, part, importErr); err != nil {
+			return err
+		}
 	}
 	p.Settings = s
 	if refusal != nil {
@@ -115,10 +142,10 @@ func (m *settingsPages) renderSettings(
 		Refusal: refusal, Styles: []string{"mail.css"}, Modules: []string{"save.js", "notify.js"}})
 }
 
-// readTab fills the fields of s that its tab shows.
-func (m *settingsPages) readTab(r *http.Request, v *web.Visit, p *pageData, s *settings, importErr error) (err error) {
+// readPart fills the fields of s that a part shows.
+func (m *settingsPages) readPart(r *http.Request, v *web.Visit, p *pageData, s *settings, part string, importErr error) (err error) {
 	ctx := r.Context()
-	switch s.Tab {
+	switch part {
 	case "writing":
 		var all service.Identities
 		all, err = m.user(v).Identities(ctx)

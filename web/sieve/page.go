@@ -40,7 +40,7 @@ type Config struct {
 func Mount(cfg Config) error {
 	t := cfg.Shell.LazyPage(files, "templates/*.html")
 	access := web.Access{Role: web.User, Body: 8 * sieve.MaxScriptBytes, Edits: true} // a line end takes 6 bytes
-	cfg.Shell.AddSettings(sidebar.Advanced, sidebar.Link{Path: listPath, Label: "sieve.title", Icon: "code", First: true})
+	cfg.Shell.AddSettings(sidebar.Advanced, sidebar.Link{Path: listPath, Label: "sieve.title", First: true})
 	for pattern, act := range map[string]func(*page) (next string, err error){
 		"GET " + listPath:    func(*page) (string, error) { return "", nil },
 		"POST " + listPath:   (*page).change,

@@ -19,7 +19,7 @@ var _ usageCatalogue = (*storage.Store)(nil)
 
 func (c *Console) addNavigation() {
 	c.shell.AddNav(web.NavItem{Path: "/sql", Label: "sql.title", Role: web.User, Unless: c.onlyMail})
-	c.shell.AddSettings(sidebar.Advanced, sidebar.Link{Path: "/sql/mail", Label: "settings.mail-sql", Icon: "database"})
+	c.shell.AddSettings(sidebar.Advanced, sidebar.Link{Path: "/sql/mail", Label: "settings.mail-sql"})
 	c.shell.AddSideBar(c.sideBar)
 }
 

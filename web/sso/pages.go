@@ -102,7 +102,7 @@ func Mount(shell *web.Shell, c Config) error {
 		shell.Mount(pattern, web.Access{Body: maxForm}, handler)
 	}
 	user := web.Access{Role: web.User, Body: maxForm}
-	shell.AddSettings(sidebar.Device, sidebar.Link{Path: devicesPath, Label: "oauth.devices", Icon: "check"})
+	shell.AddSettings(sidebar.Device, sidebar.Link{Path: devicesPath, Label: "oauth.devices"})
 	shell.Mount("GET "+devicesPath, user, p.showDevices)
 	shell.Mount("POST "+devicesPath, user, p.revokeDevice)
 	return nil

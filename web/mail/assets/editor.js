@@ -146,6 +146,7 @@ export function edit(host) {
       const answer = await fetch("/mail/tidy", { method: "POST", body: new URLSearchParams({ html }) });
       if (!answer.ok) throw answer;
       run("insertHTML", await answer.text());
+      if (answer.headers.has("Trivet-Omitted")) say(tools.dataset.omitted);
     } catch {
       run("insertText", text);
       say(tools.dataset.pasted);

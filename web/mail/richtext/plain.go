@@ -48,6 +48,9 @@ func Plain(text string) string {
 	return strings.Trim(w.out.String(), "\n") + "\n"
 }
 
+// maxSpanned is the number of columns in which cells that span others keep the rest aligned.
+const maxSpanned = 32
+
 type plainWriter struct {
 	out    strings.Builder
 	line   strings.Builder
@@ -56,6 +59,8 @@ type plainWriter struct {
 	mark   string // list marker that replaces the next line's indent
 	gap    bool   // an empty line is due before the next one
 	pre    bool
+
+	covered [maxSpanned]int // by column, for how many rows a cell still covers it
 }
 
 // end finishes the current line, unless it is blank.
@@ -115,17 +120,24 @@ func (w *plainWriter) node(n *html.Node) {
 		w.end()
 		w.gap = w.out.Len() > 0
 		w.pre = n.DataAtom == atom.Pre
+		if n.DataAtom == atom.Table {
+			clear(w.covered[:])
+		}
 		children()
 		w.end()
 		w.pre, w.gap = false, true
-	case atom.Div, atom.Tr:
+	case atom.Div, atom.Caption:
 		w.end()
 		children()
 		w.end()
-	case atom.Td, atom.Th:
-		if followsCell(n) {
-			w.line.WriteString(" | ")
-		}
+	case atom.Tr:
+		w.row(n)
+	case atom.S:
+		w.line.WriteString("~~")
+		children()
+		w.line.WriteString("~~")
+	case atom.Sup:
+		w.line.WriteString("^")
 		children()
 	case atom.Blockquote:
 		w.end()
@@ -156,20 +168,93 @@ func (w *plainWriter) text(text string) {
 	}
 }
 
+// row writes the cells of a row, with an empty one for each place that another cell spans.
+func (w *plainWriter) row(n *html.Node) {
+	w.end()
+	column := 0
+	for cell := range n.ChildNodes() {
+		if cell.Type != html.ElementNode {
+			continue
+		}
+		if column > 0 {
+			w.line.WriteString(" | ")
+		}
+		for ; column < maxSpanned && w.covered[column] > 0; column++ {
+			w.line.WriteString("| ")
+		}
+
+		w.node(cell)
+		for i := column; i < min(column+numberIn(cell, "colspan", 1), maxSpanned); i++ {
+			w.covered[i] = numberIn(cell, "rowspan", 1)
+		}
+		column++
+	}
+
+	for i := range w.covered {
+		w.covered[i]--
+	}
+	w.end()
+}
+
+// numberIn returns the number in an attribute, or else usual.
+func numberIn(n *html.Node, name string, usual int) int {
+	if number, err := strconv.Atoi(attribute(n, name)); err == nil {
+		return number
+	}
+	return usual
+}
+
+// countOf returns the number of a list's first item, and the step to the next.
+func countOf(list *html.Node) (first, step int) {
+	if !hasAttribute(list, "reversed") {
+		return numberIn(list, "start", 1), 1
+	}
+
+	for c := range list.ChildNodes() {
+		if c.DataAtom == atom.Li {
+			first++
+		}
+	}
+	return numberIn(list, "start", first), -1
+}
+
+// numeral writes the number of an item in the type of its list.
+func numeral(number int, kind string) (text string) {
+	switch {
+	case number < 1, number > 3999, kind == "":
+		return strconv.Itoa(number)
+	case kind == "A", kind == "I":
+		return strings.ToUpper(numeral(number, strings.ToLower(kind)))
+	case kind == "a":
+		for ; number > 0; number = (number - 1) / 26 {
+			text = string(rune('a'+(number-1)%26)) + text
+		}
+		return text
+	}
+
+	letters := strings.Fields("m cm d cd c xc l xl x ix v iv i")
+	for i, worth := range []int{1000, 900, 500, 400, 100, 90, 50, 40, 10, 9, 5, 4, 1} {
+		text += strings.Repeat(letters[i], number/worth)
+		number %= worth
+	}
+	return text
+}
+
 func (w *plainWriter) list(n *html.Node) {
 	w.end()
 	outer := w.indent
-	number := 0
+	number, step := countOf(n)
 	for c := range n.ChildNodes() {
 		if c.DataAtom != atom.Li {
 			w.node(c)
 			continue
 		}
-		number++
+		number = numberIn(c, "value", number)
 		mark := "- "
 		if n.DataAtom == atom.Ol {
-			mark = strconv.Itoa(number) + ". "
+			mark = numeral(number, attribute(n, "type")) + ". "
 		}
+		number += step
 		w.end()
 		w.mark, w.indent = outer+mark, outer+strings.Repeat(" ", len(mark))
 		for item := range c.ChildNodes() {

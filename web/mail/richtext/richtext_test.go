@@ -9,7 +9,7 @@ import (
 func TestTidy(t *testing.T) {
 	for _, c := range []struct{ in, html, text string }{
 		{"<div>one</div><div><br></div><div>two  three</div>", "<div>one</div><div><br></div><div>two three</div>", "one\n\ntwo three\n"},
-		{`<p onclick=x style="color:red">a <strong>b</strong> <em>c</em></p>`, "<p>a <b>b</b> <i>c</i></p>", "a b c\n"},
+		{`<p onclick=x style="color:black">a <strong>b</strong> <em>c</em></p>`, "<p>a <b>b</b> <i>c</i></p>", "a b c\n"},
 		{`<b style="font-weight:normal" id="docs-internal-guid-1"><p><span style="font-weight:700">x</span>y</p></b>`, "<p><b>x</b>y</p>", "xy\n"},
 		{`<ul><li>one</li><li>two<ol><li>deep</li></ol></li></ul>`, "<ul><li>one</li><li>two<ol><li>deep</li></ol></li></ul>", "- one\n- two\n  1. deep\n"},
 		{`see <a href="https://x.example/">here</a> and <a href="https://y.example/">y.example</a>`, `see <a href="https://x.example/">here</a> and <a href="https://y.example/">y.example</a>`,
@@ -36,6 +36,30 @@ func TestTidy(t *testing.T) {
 	}
 }
 
+func TestPasteKeepsMeaning(t *testing.T) {
+	for in, want := range map[string]string{
+		`<table><tr><td rowspan=2>Hall<td>12<td>10<tr><td>30<td>5<tr><td colspan=2>All<td>15</table>`:                 "Hall | 12 | 10\n| 30 | 5\nAll | | 15",
+		`<table><tr style="text-decoration:line-through"><td>a<td>b</table>`:                                          "~~a~~ | ~~b~~",
+		`<style>.x {text-decoration-line: line-through} @media print {.y {} .x {display:none}}</style><p class=x>not`: "~~not~~",
+
+		`<ol start=4><li>a<li value=9>b<li>c</ol>`:                         "4. a\n9. b\n10. c",
+		`<ol reversed style="list-style-type:upper-roman"><li>a<li>b</ol>`: "II. a\nI. b",
+		`10<span style="vertical-align:super">3</span><p hidden>0`:         "10^3",
+		`<input type=checkbox checked> <q>paid</q>`:                        "☑ “paid”",
+	} {
+		tidy, whole := Paste(in)
+		if got := Plain(Tidy(tidy)); got != want+"\n" || !whole {
+			t.Errorf("%s: got %q by %s, whole: %t; want all of %q", in, got, tidy, whole, want)
+		}
+	}
+
+	for _, in := range []string{`<img src="https://x.example/a.png">`, `<math><mi>x</mi></math>`, `<table><td bgcolor=red>a<td>b</table>`} {
+		if tidy, whole := Paste(in); whole {
+			t.Errorf("%s became %q, want a report of the loss", in, tidy)
+		}
+	}
+}
+
 // Text survives the editor: what it makes of a text is that text again.
 func TestEditable(t *testing.T) {
 	for _, text := range []string{"Hello\n\nworld\n", "a\n> b\n>> c\n> d\n\ne\n", "  <script>alert(1)</script> & co\n", "-- \nAnn\n", "x\n\n\ny\n"} {
@@ -55,7 +79,7 @@ func FuzzTidy(f *testing.F) {
 	f.Add(`<svg><style><img src=x onerror=alert(1)></style>`)
 	f.Add(`<table><td>a<td>b</table><math><mtext><table><mglyph><style><!--</style><img title="--&gt;&lt;img src=1 onerror=alert(1)&gt;">`)
 	harmless := regexp.MustCompile(`^(?:[^<]|</?[a-z0-9]+(?: (?:dir="[a-z]+"|rel="[a-z ]+"|color="#\w+"|` +
-		`alt="[^"<>]*"|src="data:image/[\w;,+/=]+"|href="(?:https?:|mailto:)[^"<>]*"))*/?>)*$`)
+		`(?:rowspan|colspan|start|value|type|reversed)="[\w-]*"|alt="[^"<>]*"|src="data:image/[\w;,+/=]+"|href="(?:https?:|mailto:)[^"<>]*"))*/?>)*$`)
 	f.Fuzz(func(t *testing.T, in string) {
 		once := Tidy(in)
 		if !harmless.MatchString(once) {

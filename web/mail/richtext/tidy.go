@@ -1,7 +1,7 @@
 package richtext
 
 import (
-	"fmt"
+	"cmp"
 	"net/url"
 	"regexp"
 	"slices"
@@ -27,7 +27,11 @@ const MaxMarkup = 512 << 10
 // writtenPolicy sanitises the output of [Tidy], as a second line of defence.
 var writtenPolicy = sync.OnceValue(func() *bluemonday.Policy {
 	p := bluemonday.NewPolicy()
-	p.AllowElements("b", "i", "u", "s", "sub", "sup", "code", "br", "p", "div", "ul", "ol", "li", "blockquote", "pre", "h1", "h2", "h3", "hr", "table", "tbody", "tr", "td", "th")
+	p.AllowElements("b", "i", "u", "s", "sub", "sup", "code", "br", "p", "div", "ul", "ol", "li", "blockquote", "pre", "h1", "h2", "h3", "hr", "table", "tbody", "tr", "td", "th", "caption", "mark")
+	p.AllowAttrs("rowspan", "colspan").Matching(regexp.MustCompile(`^\d{1,3}$`)).OnElements("td", "th")
+	p.AllowAttrs("start", "value").Matching(regexp.MustCompile(`^-?\d{1,5}$`)).OnElements("ol", "li")
+	p.AllowAttrs("type").Matching(regexp.MustCompile(`^[aAiI]$`)).OnElements("ol")
+	p.AllowAttrs("reversed").Matching(regexp.MustCompile(`^(reversed)?$`)).OnElements("ol")
 	p.AllowAttrs("href").Matching(regexp.MustCompile(`(?i)^(https?|mailto):`)).OnElements("a")
 	p.AllowAttrs("dir").Matching(regexp.MustCompile(`^(rtl|ltr|auto)$`)).Globally()
 	p.AllowURLSchemes("http", "https", "mailto")
@@ -42,7 +46,7 @@ var writtenPolicy = sync.OnceValue(func() *bluemonday.Policy {
 })
 
 // formatted matches the elements that plain text cannot express.
-var formatted = lazyregexp.New(`<(?:b|i|u|s|sub|sup|code|a|ul|ol|pre|h[1-3]|hr|table|img|font)[ >/]`)
+var formatted = lazyregexp.New(`<(?:b|i|u|s|sub|sup|code|a|ul|ol|pre|h[1-3]|hr|table|img|font|mark)[ >/]`)
 
 // Formatted reports whether the output of [Tidy] has formatting that plain text would lose.
 func Formatted(text string) bool { return formatted.MatchString(text) }
@@ -65,34 +69,13 @@ func attribute(n *html.Node, name string) string {
 	return ""
 }
 
-// colourOf returns an element's text colour. It returns "" for black, white and grey, which would
-// vanish on a light or a dark page.
-func colourOf(n *html.Node) string {
-	text := attribute(n, "color")
-	if _, rest, found := strings.Cut(";"+styleOf(n), ";color:"); found {
-		text = rest
-	}
-	for _, form := range []string{"#%2x%2x%2x", "rgb(%d,%d,%d)"} {
-		var r, g, b uint8
-		if _, err := fmt.Sscanf(text, form, &r, &g, &b); err == nil &&
-			max(r, g, b)-min(r, g, b) > 32 {
-			return fmt.Sprintf("#%02x%02x%02x", r, g, b)
-		}
-	}
-	return ""
-}
-
-func styleOf(n *html.Node) string {
-	return strings.ReplaceAll(strings.ToLower(attribute(n, "style")), " ", "")
-}
-
 // becomes maps elements to their replacements.
 var becomes = map[atom.Atom]string{atom.Strong: "b", atom.Em: "i", atom.Cite: "i", atom.Dfn: "i", atom.Var: "i", atom.Ins: "u", atom.Del: "s", atom.Strike: "s", atom.Samp: "code", atom.Kbd: "code",
 	atom.Tt: "code", atom.H4: "h3", atom.H5: "h3", atom.H6: "h3", atom.Article: "div", atom.Section: "div", atom.Header: "div", atom.Footer: "div", atom.Main: "div", atom.Center: "div",
 	atom.Address: "div", atom.Figure: "div", atom.Figcaption: "div", atom.Dl: "div", atom.Dt: "div", atom.Dd: "div", atom.Nav: "div", atom.Aside: "div", atom.Form: "div"}
 
 // keeps lists the elements that are kept unchanged.
-var keeps = []string{"b", "i", "u", "s", "sub", "sup", "code", "br", "p", "div", "ul", "ol", "li", "blockquote", "pre", "h1", "h2", "h3", "hr", "a"}
+var keeps = []string{"b", "i", "u", "s", "sub", "sup", "code", "br", "p", "div", "ul", "ol", "li", "blockquote", "pre", "h1", "h2", "h3", "hr", "a", "mark"}
 
 // parseWritten parses HTML as a browser does. It returns nil if the nesting is too deep.
 func parseWritten(text string) []*html.Node {
@@ -107,99 +90,180 @@ func parseWritten(text string) []*html.Node {
 // Tidy reduces HTML to the elements and attributes that the editor allows. Markup that is too
 // costly to parse is reduced to its text.
 func Tidy(text string) string {
-	if !Fits(text) {
+	tidy, _ := Paste(text)
+	return tidy
+}
+
+// Paste is like [Tidy], and also reports whether it has kept everything that may carry meaning.
+func Paste(text string) (tidy string, whole bool) {
+	t := tidier{lost: !Fits(text)}
+	if t.lost {
 		text = text[:MaxMarkup]
 	}
 	if !sanitize.Parsable(text) {
-		return Editable(message.TextFromHTML(strings.NewReader(text), MaxMarkup))
+		return Editable(message.TextFromHTML(strings.NewReader(text), MaxMarkup)), false
 	}
-	var b strings.Builder
-	for _, n := range parseWritten(text) {
-		tidyNode(&b, n, false, true)
+
+	nodes := parseWritten(text)
+	t.classes = classesOf(nodes)
+	for _, n := range nodes {
+		t.node(n, surroundings{layout: true})
 	}
-	return strings.TrimSpace(writtenPolicy().Sanitize(b.String()))
+	return strings.TrimSpace(writtenPolicy().Sanitize(t.String())), !t.lost
 }
 
-// tidyNode writes n, which may be within a pre element, and within a table that is only for layout.
-func tidyNode(b *strings.Builder, n *html.Node, pre, layout bool) {
+// tidier writes the tidy form of nodes.
+type tidier struct {
+	strings.Builder
+	classes map[string]style
+	lost    bool
+}
+
+// surroundings describes the ancestors of a node.
+type surroundings struct {
+	pre     bool
+	lines   bool     // a style makes line ends count
+	layout  bool     // the nearest table is only for layout
+	pending []string // formatting of a table, row or list, which can only be written within its cells or items
+}
+
+// unwritable lists the elements that show something for which a message has no form.
+var unwritable = strings.Fields("img svg math video audio canvas iframe object embed select textarea meter progress")
+
+func (t *tidier) node(n *html.Node, in surroundings) {
 	if n.Type == html.TextNode {
-		text := n.Data
-		if !pre {
-			text = collapsed(softened(text))
+		t.text(n.Data, in)
+		return
+	}
+
+	s := styleOf(n, t.classes)
+	picture, isPicture := parsePicture(attribute(n, "src"))
+	switch {
+	case n.Type != html.ElementNode, s["display"] == "none", hasAttribute(n, "hidden"):
+	case n.DataAtom == atom.Img && isPicture:
+		t.WriteString(picture.HTML(attribute(n, "alt")))
+	case n.DataAtom == atom.Input:
+		t.text(shownInput(n), in)
+	case slices.Contains(unwritable, n.Data):
+		t.lost = true
+	case !sanitize.IsHidden(n.Data):
+		t.element(n, s, in)
+	}
+}
+
+func (t *tidier) text(text string, in surroundings) {
+	text = html.EscapeString(text)
+	if in.lines && !in.pre {
+		text = strings.ReplaceAll(text, "\n", "<br>")
+	}
+	if !in.pre {
+		text = collapsed(softened(text))
+	}
+	t.WriteString(text)
+}
+
+// shownInput returns the text for a field of a form.
+func shownInput(n *html.Node) string {
+	switch strings.ToLower(attribute(n, "type")) {
+	case "checkbox", "radio":
+		if hasAttribute(n, "checked") {
+			return "☑"
 		}
-		b.WriteString(html.EscapeString(text))
-		return
+		return "☐"
+	case "hidden", "password":
+		return ""
 	}
-	if n.Type != html.ElementNode || sanitize.IsHidden(n.Data) {
-		return
-	}
-	if n.DataAtom == atom.Img {
-		if p, ok := parsePicture(attribute(n, "src")); ok {
-			b.WriteString(p.HTML(attribute(n, "alt")))
-		}
-		return
-	}
+	return attribute(n, "value")
+}
+
+func (t *tidier) element(n *html.Node, s style, in surroundings) {
 	if n.DataAtom == atom.Table {
-		layout = isLayout(n)
+		in.layout = isLayout(n)
 	}
-	names := elementsFor(n, layout)
-	for _, name := range names {
-		b.WriteString("<" + name)
-		if name == "font" {
-			b.WriteString(` color="` + colourOf(n) + `"`)
+	in.pre = in.pre || n.DataAtom == atom.Pre
+	if space := s["white-space"]; space != "" {
+		in.lines = strings.HasPrefix(space, "pre")
+	}
+
+	name := nameFor(n, s, in.layout)
+	t.lost = t.lost || (name == "td" || name == "tr") && s.shaded()
+
+	tags := slices.Concat(in.pending, s.formatting(n, name))
+	in.pending = nil
+	switch n.DataAtom {
+	case atom.Table, atom.Thead, atom.Tbody, atom.Tfoot, atom.Tr, atom.Ul, atom.Ol, atom.Br, atom.Hr, atom.Colgroup:
+		in.pending, tags = tags[max(len(tags)-maxPending, 0):], nil
+	}
+	if name != "" {
+		tags = slices.Insert(tags, 0, name+attributesFor(n, s))
+	}
+
+	for _, tag := range tags {
+		t.WriteString("<" + tag + ">")
+	}
+	t.children(n, in)
+	for _, tag := range slices.Backward(tags) {
+		if name, _, _ := strings.Cut(tag, " "); name != "br" && name != "hr" {
+			t.WriteString("</" + name + ">")
 		}
-		for _, a := range n.Attr {
-			if a.Key == "dir" || name == "a" && a.Key == "href" {
-				b.WriteString(" " + a.Key + `="` + html.EscapeString(strings.TrimSpace(a.Val)) + `"`)
-			}
-		}
-		b.WriteString(">")
+	}
+}
+
+// maxPending bounds the formatting that each item of nested lists repeats.
+const maxPending = 4
+
+func (t *tidier) children(n *html.Node, in surroundings) {
+	if n.DataAtom == atom.Q {
+		t.WriteString("“")
+		defer t.WriteString("”")
 	}
 	for c := range n.ChildNodes() {
-		tidyNode(b, c, pre || n.DataAtom == atom.Pre, layout)
-	}
-	for _, name := range slices.Backward(names) {
-		if name != "br" && name != "hr" {
-			b.WriteString("</" + name + ">")
-		}
+		t.node(c, in)
 	}
 }
 
-// elementsFor returns the elements that replace n: none, one, or several if its style requires
-// them.
-func elementsFor(n *html.Node, layout bool) []string {
-	name, other := n.Data, becomes[n.DataAtom]
-	if other != "" {
-		name = other
+// nameFor returns the element that replaces n, or "".
+func nameFor(n *html.Node, s style, layout bool) string {
+	name := cmp.Or(becomes[n.DataAtom], n.Data)
+
+	switch name {
+	case "table", "tbody", "tr":
+		if layout {
+			return ""
+		}
+		return name
+	case "td", "th", "caption":
+		if layout {
+			return "div"
+		}
+		return name
 	}
-	switch n.DataAtom {
-	case atom.Table, atom.Tbody, atom.Tr, atom.Td, atom.Th:
-		if !layout {
-			return []string{name}
-		}
-		if name == "td" || name == "th" {
-			return []string{"div"}
-		}
-		return nil
+
+	// Google Docs wraps all content in a <b> that is not bold.
+	if !slices.Contains(keeps, name) || name == "b" && s["font-weight"] != "" && !s.bold() {
+		return ""
 	}
-	style := styleOf(n)
-	var out []string
-	plain := strings.Contains(style, "font-weight:normal") || strings.Contains(style, "font-weight:400") // Google Docs wraps all content in such a <b>
-	if slices.Contains(keeps, name) && !(name == "b" && plain) {
-		out = append(out, name)
-	}
-	if n.DataAtom == atom.Span || n.DataAtom == atom.Font {
-		if colourOf(n) != "" {
-			out = append(out, "font")
-		}
-		if strings.Contains(style, "font-weight:bold") || strings.Contains(style, "font-weight:600") || strings.Contains(style, "font-weight:700") {
-			out = append(out, "b")
-		}
-		if strings.Contains(style, "font-style:italic") {
-			out = append(out, "i")
+	return name
+}
+
+// keptAttributes lists the attributes that carry meaning. [writtenPolicy] checks their places and values.
+var keptAttributes = strings.Fields("dir href rowspan colspan start value reversed")
+
+func attributesFor(n *html.Node, s style) string {
+	var b strings.Builder
+	for _, a := range n.Attr {
+		if slices.Contains(keptAttributes, a.Key) {
+			b.WriteString(" " + a.Key + `="` + html.EscapeString(strings.TrimSpace(a.Val)) + `"`)
 		}
 	}
-	return out
+	if n.DataAtom == atom.Ol {
+		b.WriteString(` type="` + html.EscapeString(numberingOf(n, s)) + `"`)
+	}
+	return b.String()
+}
+
+func hasAttribute(n *html.Node, name string) bool {
+	return slices.ContainsFunc(n.Attr, func(a html.Attribute) bool { return a.Key == name })
 }
 
 // isLayout reports whether the table n contains another table, or has no row with two cells.

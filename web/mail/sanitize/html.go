@@ -104,6 +104,7 @@ func newPolicy() *bluemonday.Policy {
 	p.AllowAttrs("width", "height", "border", "cellpadding", "cellspacing", "colspan", "rowspan", "size", "start", "span").Matching(regexp.MustCompile(`^[0-9]{1,5}(px|%)?$`)).Globally()
 	p.AllowAttrs("face").Matching(simpleWords.Compiled()).OnElements("font")
 	p.AllowAttrs("type").Matching(regexp.MustCompile(`(?i)^cite$`)).OnElements("blockquote")
+	p.AllowAttrs("type", "reversed", "value").Matching(regexp.MustCompile(`^[\w-]{0,8}$`)).OnElements("ol", "li")
 	p.AllowAttrs("alt", "src").OnElements("img")
 	p.AllowAttrs("href").OnElements("a")
 	p.AllowAttrs("target").Matching(regexp.MustCompile(`^_blank$`)).OnElements("a")

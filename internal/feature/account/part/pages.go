@@ -44,10 +44,10 @@ func (p Accounts) mount(shell *web.Shell) error {
 	own := ownPages{p, shell, shell.LazyPage(templates, "templates/access.html"), shell.LazyPage(templates, "templates/forward.html")}
 	user := web.Access{Role: web.User, Edits: true}
 
-	shell.AddSettings(sidebar.Account, sidebar.Link{Path: accessPath, Label: "entry.title", Icon: "eye"})
+	shell.AddSettings(sidebar.Account, sidebar.Link{Path: accessPath, Label: "entry.title"})
 	shell.Mount("GET "+accessPath, user, own.showAccess)
 
-	shell.AddSettings(sidebar.Mail, sidebar.Link{Path: forwardPath, Label: "forward.title", Icon: "forward"})
+	shell.AddSettings(sidebar.Incoming, sidebar.Link{Path: forwardPath, Label: "forward.title"})
 	shell.Mount("GET "+forwardPath, user, own.showForward)
 	shell.Mount("POST "+forwardPath, user, own.setForward)
 	return nil

@@ -41,7 +41,7 @@ type listView struct {
 
 func (a assistants) mount(shell *web.Shell) error {
 	p := listPage{a, shell, shell.LazyPage(files, "templates/assistants.html", "templates/choice.html")}
-	shell.AddSettings(sidebar.Device, sidebar.Link{Path: path, Label: "assistant.title", Icon: "search"})
+	shell.AddSettings(sidebar.Device, sidebar.Link{Path: path, Label: "assistant.title"})
 
 	user := web.Access{Role: web.User}
 	shell.Mount("GET "+path, user, func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {

@@ -26,7 +26,7 @@ type sendersPage struct {
 
 func (c corrections) mount(shell *web.Shell) error {
 	p := sendersPage{c, shell, shell.LazyPage(files, "templates/*.html")}
-	shell.AddSettings(sidebar.Mail, sidebar.Link{Path: path, Label: "correction.title", Icon: "junk"})
+	shell.AddSettings(sidebar.Incoming, sidebar.Link{Path: path, Label: "correction.title"})
 	shell.Mount("GET "+path, web.Access{Role: web.User}, func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 		return p.show(w, r, v, http.StatusOK)
 	})
