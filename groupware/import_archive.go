@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"trivet/format/calendar"
+	"trivet/internal/base/xlsx"
 	"trivet/storage/collection"
 )
 
@@ -31,7 +32,19 @@ func (n *Names) Unique(name string) string {
 
 // importArchive imports each file of a ZIP archive, skipping unreadable files.
 func (f *fileImport) importArchive(file io.Reader) error {
-	members, err := f.membersOf(file)
+	data, err := readAtMost(file, MaxFile)
+	if err != nil {
+		return err
+	}
+	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	if err != nil {
+		return err
+	}
+	if f.into.Kind == collection.Cards && xlsx.IsPackage(archive) {
+		return f.importFile(bytes.NewReader(data))
+	}
+
+	members, err := f.membersOf(archive)
 	if err != nil {
 		return err
 	}
@@ -61,15 +74,7 @@ func (f *fileImport) importMember(member *zip.File) error {
 }
 
 // membersOf returns the archive's files that match the collection's kind, and reports the others.
-func (f *fileImport) membersOf(file io.Reader) (members []*zip.File, _ error) {
-	data, err := readAtMost(file, MaxFile)
-	if err != nil {
-		return nil, err
-	}
-	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
-	if err != nil {
-		return nil, err
-	}
+func (f *fileImport) membersOf(archive *zip.Reader) (members []*zip.File, _ error) {
 	wanted, unpacked := path.Ext(NewName(f.into.Kind)), uint64(0)
 	for _, member := range archive.File {
 		switch {

@@ -22,7 +22,7 @@ const MaxFile = 64 << 20
 // importTimeout limits the time spent on a file full of expensive recurrence rules.
 const importTimeout = 15 * time.Minute
 
-// Import imports iCalendar, vCard, contacts in CSV, or a ZIP archive of such files. An object
+// Import imports iCalendar, vCard, contacts in CSV or a workbook, or a ZIP archive of such files. An object
 // updates the stored object with its UID; broken objects are skipped. Tasks among events go to the
 // default task list, and events among tasks to the default calendar. No invitations are sent.
 func (u *User) Import(ctx context.Context, id int64, file io.Reader) (Imported, error) {

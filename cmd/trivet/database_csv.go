@@ -18,7 +18,7 @@ import (
 
 // csvFlags lists the import and export flags that apply only to CSV.
 var csvFlags = []string{"column", "charset", "separator", "header-line", "dry-run", "spreadsheet",
-	"keep-all-rows", "skip-totals", "skip-invalid", "lossless", "all-types", "null", "sheet"}
+	"keep-all-rows", "skip-totals", "skip-invalid", "lossless", "all-types", "null", "sheet", "as-shown"}
 
 // csvOptions holds the flags that override the detected layout of a CSV file.
 type csvOptions struct {
@@ -42,6 +42,8 @@ func (o *csvOptions) flags(cmd *cobra.Command) {
 		"for CSV: import the valid rows even if others are invalid")
 	f.BoolVar(&o.AllTypes, "all-types", false,
 		"for CSV: also recognise booleans, ISO times and written dates, and NA beside them as NULL")
+	f.BoolVar(&o.AsShown, "as-shown", false,
+		"read a workbook or CSV as the console does: 19% is 19, and merged cells count for each of their rows")
 	f.StringArrayVar(&o.Nulls, "null", nil, "for CSV: a text that stands for NULL in every column; may be repeated")
 	f.StringVar(&o.Sheet, "sheet", "", "for a workbook: the sheet, if several have values")
 	f.BoolVar(&o.dryRun, "dry-run", false, "for CSV: only show how it would be read")

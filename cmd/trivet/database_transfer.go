@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -17,6 +18,7 @@ import (
 	"trivet/internal/base/csvfile"
 	"trivet/internal/base/durable"
 	"trivet/internal/base/xlsx"
+	"trivet/internal/storage/csvtype"
 	"trivet/node/transfer"
 	"trivet/storage/sqlfile"
 	"trivet/web/sql"
@@ -110,6 +112,7 @@ func (c databaseCommands) importDatabase(
 	target.Mail = false // the file may be somebody else's
 
 	if file.Table != "" {
+		o.csv.AllTypes = o.csv.AllTypes || o.csv.AsShown
 		file.Layout, err = target.Inspect(ctx, file, o.csv.Options)
 		if _, several := errors.AsType[*xlsx.ChoiceError](err); several {
 			return fmt.Errorf("%w, or choose it with --sheet", err)
@@ -182,6 +185,13 @@ func printSkipped(w io.Writer, l *sheet.Layout) {
 
 	if len(l.Suspects) > 0 {
 		fmt.Fprintln(w, "--skip-totals leaves out the rows that may be totals")
+	}
+
+	for _, n := range l.Notes {
+		fmt.Fprintln(w, strings.TrimPrefix(fmt.Sprintf("%s: %s", n.Column, sql.Remark(n)), ": "))
+	}
+	if !l.AsShown && slices.ContainsFunc(l.Notes, csvtype.OffersChoice) {
+		fmt.Fprintln(w, "the stored values are imported; --as-shown takes those that the sheet shows")
 	}
 }
 

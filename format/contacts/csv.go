@@ -23,7 +23,7 @@ type table struct {
 }
 
 func openTable(file io.Reader) (*table, error) {
-	r, err := sheet.NewReader(file, sheet.Dialect{})
+	r, err := sheet.NewReader(file, sheet.Dialect{AsShown: true})
 	if err != nil {
 		return nil, errors.Join(ErrFormat, err)
 	}

@@ -59,6 +59,9 @@ func (t *table) cardOf(cells []string, line int) Card {
 	if strings.TrimSpace(strings.Join(cells[len(known):], "")) != "" {
 		r.card.omit("the row has more cells than the header, and those were left out")
 	}
+	if t.Hidden() {
+		r.card.omit("the sheet hides this row, but it was imported")
+	}
 	r.finish()
 	r.card.identity = t.identityOf(known)
 	return r.card

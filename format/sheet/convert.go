@@ -44,7 +44,7 @@ func textOf(v any) string {
 // EachValue is like [Layout.EachLine], but tells NULL from an empty text. A value is nil or a string, or else
 // an int64, float64 or []byte where its column would not convert the string.
 func (l *Layout) EachValue(file io.Reader, f func(row []any, line int) error) error {
-	r, header, err := open(file, l.given)
+	r, header, err := open(file, l.given, l.asStored)
 	if err != nil {
 		return err
 	}
@@ -85,8 +85,10 @@ func (l *Layout) valueOf(c *Column, row record) (any, error) {
 		return c.typedValue(cell, kind), nil
 	case cell == "" && takesText && (kind == textKind || kind == quotedEmpty && l.emptyTexts):
 		return "", nil
-	case cell == "", c.Reading != Text && strings.TrimSpace(cell) == "", !takesText && c.Missing != "" && c.target.isMissing(cell):
+	case cell == "", c.Reading != Text && strings.TrimSpace(cell) == "", !takesText && c.Missing != "" && (c.target.isMissing(cell) || l.isFailure(cell)):
 		return nil, nil
+	case takesText && c.target != anyTarget && row.units != nil && row.units[c.field] != "":
+		return withUnit(cell, row.units[c.field]), nil
 	case c.binary && strings.HasPrefix(cell, `\x`):
 		return csvfile.ValueOf(cell), nil
 	case !c.Converted:

@@ -72,6 +72,10 @@ func (h *hypothesis) sqlType() string {
 		return "TEXT"
 	case h.Reading == boolean:
 		return "BOOLEAN"
+	case h.Reading == timeOfDay:
+		return "TIME"
+	case h.Reading == duration:
+		return "INTERVAL"
 	case h.zoned:
 		return "TIMESTAMPTZ"
 	case h.isDate() && h.fine:
@@ -139,7 +143,7 @@ func (g *guess) isNull(cell string) bool {
 }
 
 func (g *guess) isMissing(cell string) bool {
-	return g.options.AllTypes && !g.options.Lossless && g.target.isMissing(cell)
+	return g.options.AllTypes && !g.options.Lossless && (g.target.isMissing(cell) || g.options.isFailure(cell))
 }
 
 // check returns an error if a cell does not fit the reading chosen for its column.
@@ -225,6 +229,8 @@ func (g *guess) eliminate(cell string, kind kind, line int) {
 // mayGuess reports whether a cell may become v without the user's choice.
 func (g *guess) mayGuess(h *hypothesis, v value, cell string, kind kind) bool {
 	switch {
+	case (h.Reading == timeOfDay || h.Reading == duration) && !g.options.AsShown:
+		return false
 	case g.target.typed():
 		return g.target == numberTarget || !v.extended || g.options.AllTypes
 	case g.options.Lossless && kind == textKind:

@@ -26,6 +26,8 @@ type Options struct {
 	AllTypes bool
 	// Nulls lists texts that stand for NULL in every column.
 	Nulls []string
+	// AsStored names the columns of a workbook that keep their stored values despite AsShown.
+	AsStored []string
 }
 
 // Layout describes how a file is read.
@@ -43,10 +45,13 @@ type Layout struct {
 	Suspect Cell `json:"suspect_row,omitzero"`
 	// SuspectHeader is a first row that is kept, though it may be another header.
 	SuspectHeader Cell `json:"suspect_header,omitzero"`
+	// Notes lists where a workbook shows something else than it stores.
+	Notes []Note `json:"notes,omitempty"`
 	// SkipInvalid is copied from the [Options].
 	SkipInvalid bool `json:"-"`
 
 	given      Dialect
+	asStored   []string
 	nulls      []string
 	emptyTexts bool // the file tells them from NULL by quotes, as PostgreSQL does
 	sample     []record
@@ -98,6 +103,7 @@ func (c Column) Doubtful() bool {
 func (l *Layout) Guessed() bool {
 	return l.CharsetLine != 0 || l.HeaderLine > max(l.given.HeaderLine, 1) || l.EmptyRows > 0 ||
 		len(l.Skipped) > 0 || len(l.Suspects) > 0 || l.Suspect.Line+l.SuspectHeader.Line != 0 || l.renamed ||
+		slices.ContainsFunc(l.Notes, func(n Note) bool { return n.Kind != unitNote }) ||
 		slices.ContainsFunc(l.Columns, func(c Column) bool {
 			return c.Doubtful() || c.Missing != "" || c.Converted && c.Reason != Chosen
 		})
@@ -105,20 +111,20 @@ func (l *Layout) Guessed() bool {
 
 // Inspect reads a file to its end, in bounded memory.
 func Inspect(file io.Reader, o Options) (*Layout, error) {
-	r, header, err := open(file, o.Dialect)
+	r, header, err := open(file, o.Dialect, o.AsStored)
 	if err != nil {
 		return nil, err
 	}
 
 	given := o.Dialect
 	o.Dialect = r.Dialect
-	o.AllTypes = o.AllTypes || o.Lossless || o.Sheet != ""
+	o.AllTypes = o.AllTypes || o.AsShown || o.Lossless || o.Sheet != ""
 
 	names := namesOf(header)
 	if err := o.check(names); err != nil {
 		return nil, err
 	}
-	l, guesses := &Layout{given: given, nulls: o.Nulls, SkipInvalid: o.SkipInvalid}, make([]*guess, len(names))
+	l, guesses := &Layout{given: given, asStored: o.AsStored, nulls: o.Nulls, SkipInvalid: o.SkipInvalid}, make([]*guess, len(names))
 	for i, name := range names {
 		guesses[i] = newGuess(name, o)
 	}
@@ -144,6 +150,9 @@ func Inspect(file io.Reader, o Options) (*Layout, error) {
 	l.decide(header, guesses)
 	if len(l.Columns) == 0 {
 		return nil, errors.New("the file has no header row")
+	}
+	if r.sheet != nil {
+		l.Notes = r.sheet.notesOf(l.Columns)
 	}
 	return l, nil
 }
@@ -171,7 +180,7 @@ func (l *Layout) skipInvalid(line int, problem error) error {
 	return l.skip(SkippedRow{Cell{Line: line}, InvalidRow, problem.Error()})
 }
 
-func open(file io.Reader, d Dialect) (r *Reader, header []string, err error) {
+func open(file io.Reader, d Dialect, asStored []string) (r *Reader, header []string, err error) {
 	if r, err = NewReader(file, d); err != nil {
 		return nil, nil, err
 	}
@@ -187,6 +196,12 @@ func open(file io.Reader, d Dialect) (r *Reader, header []string, err error) {
 			name = strings.TrimSpace(name)
 		}
 		header = append(header, name)
+	}
+
+	for i, name := range namesOf(header) {
+		if r.sheet != nil && slices.Contains(asStored, name) {
+			r.sheet.shown[i] = false
+		}
 	}
 	return r, header, err
 }

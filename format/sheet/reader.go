@@ -32,6 +32,9 @@ type Dialect struct {
 	Sheet      string `json:"sheet,omitempty"` // of a workbook
 	// Lossless says that Trivet has exported the file as lossless CSV. Nothing is then detected or skipped.
 	Lossless bool `json:"lossless,omitempty"`
+	// AsShown reads a file as a person would: cells have the meaning of their format, merged cells apply to
+	// each of their rows, years may name columns, and times of day, durations and failed formulas are recognised.
+	AsShown bool `json:"as_shown,omitempty"`
 }
 
 // Reader reads the records of a file, from its header on.
@@ -42,7 +45,8 @@ type Reader struct {
 	MaxRecord   int64 // bytes; it may be lowered
 
 	next  func() (record, error)
-	width int // number of header fields
+	width int        // number of header fields
+	sheet *worksheet // nil for CSV
 
 	// These are for CSV of other programs.
 	csv        *csv.Reader
@@ -101,6 +105,7 @@ func newCSVReader(file io.Reader, d Dialect) (*Reader, error) {
 	r := &Reader{MaxRecord: maxRecord, limit: io.LimitedReader{R: io.MultiReader(blank, text)}}
 	r.Charset, r.HeaderLine = cmp.Or(text.Charset, "utf-8"), found.line
 	r.Separator = strings.Replace(string(found.separator), "\t", "tab", 1)
+	r.AsShown = d.AsShown
 	r.next = r.nextCSV
 	r.fenced = opening > 0
 	r.input = &fieldLimiter{r: &r.limit, separator: string(found.separator)[0]}
@@ -116,6 +121,9 @@ func newCSVReader(file io.Reader, d Dialect) (*Reader, error) {
 // NULL.
 func (r *Reader) Next() (record []string, line int, err error) {
 	row, err := r.nextRecord()
+	for i, unit := range row.units {
+		row.fields[i] = withUnit(row.fields[i], unit)
+	}
 	return row.fields, row.line, err
 }
 

@@ -38,7 +38,7 @@ func sniff(head []byte, d Dialect) (best candidate, err error) {
 		return best, fmt.Errorf("there is no header in line %d", skip+1)
 	}
 	for i, separator := range cmp.Or(given, ",;\t|") {
-		c := try(head, separator, d.HeaderLine == 0)
+		c := try(head, separator, d)
 		if i == 0 || c.width > 1 && cmp.Or(c.fitting-best.fitting, c.width-best.width) > 0 {
 			best = c
 		}
@@ -66,7 +66,8 @@ func onlyNumbers(head []byte) bool {
 
 type record struct {
 	fields []string
-	kinds  []kind // may be shorter than fields
+	kinds  []kind   // may be shorter than fields
+	units  []string // of a workbook's numbers; nil for CSV
 	line   int
 }
 
@@ -107,13 +108,13 @@ func sample(head []byte, separator rune) (records []record) {
 	return records
 }
 
-func try(head []byte, separator rune, findHeader bool) candidate {
+func try(head []byte, separator rune, d Dialect) candidate {
 	records := sample(head, separator)
 	if len(records) == 0 {
 		return candidate{separator: separator, line: 1}
 	}
-	if findHeader {
-		records = records[titleLength(records):]
+	if d.HeaderLine == 0 {
+		records = records[titleLength(records, d.AsShown):]
 	}
 	names := records[0].fields
 	c := candidate{separator: separator, line: records[0].line, width: len(names)}
@@ -127,9 +128,11 @@ func try(head []byte, separator rune, findHeader bool) candidate {
 	return c
 }
 
+var year = lazyregexp.New(`^(19|20)\d\d$`)
+
 // titleLength returns the number of records above the header: single-cell lines, or narrow lines
 // that an empty line separates from the table.
-func titleLength(records []record) int {
+func titleLength(records []record, yearsAreNames bool) int {
 	widths, usual, most := map[int]int{}, 0, 0
 	for _, r := range records {
 		if widths[len(r.fields)]++; len(r.fields) > 1 && widths[len(r.fields)] >= widths[usual] {
@@ -146,7 +149,8 @@ func titleLength(records []record) int {
 	last, header := records[at-1], records[at]
 	apart := header.line > last.line+1+strings.Count(strings.Join(last.fields, ""), "\n")
 	lone := filled(last.fields[1:]) == 0 || strings.HasPrefix(last.fields[0], "#")
-	if apart || lone && !slices.ContainsFunc(header.fields, isNumber) {
+	isData := func(cell string) bool { return isNumber(cell) && !(yearsAreNames && year.MatchString(cell)) }
+	if apart || lone && !slices.ContainsFunc(header.fields, isData) {
 		return at
 	}
 	return 0

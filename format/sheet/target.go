@@ -82,5 +82,5 @@ func (t target) readings() []Reading {
 	case booleanTarget:
 		return []Reading{boolean, Text}
 	}
-	return slices.DeleteFunc(Readings(), func(r Reading) bool { return r == serialDate })
+	return slices.DeleteFunc(Readings(), func(r Reading) bool { return r == serialDate || r == hours })
 }

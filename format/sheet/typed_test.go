@@ -111,3 +111,45 @@ func TestWorkbookReadsLikeCSV(t *testing.T) {
 		}
 	}
 }
+
+func TestTimesAndFailuresAsShown(t *testing.T) {
+	for cells, want := range map[string]string{
+		"9:00:00_1:30 PM":   "TIME: 09:00:00 13:30:00",
+		"08:30:00_26:00:00": "INTERVAL: 08:30:00 26:00:00",
+		"3:16_4:12":         "TEXT: 3:16 4:12",
+		"1_#DIV/0!_2":       "INTEGER: 1  2",
+	} {
+		if got := outcome(t, oneColumn(cells), Options{Dialect: Dialect{AsShown: true}}); got != want {
+			t.Errorf("%s: got %s, want %s", cells, got, want)
+		}
+
+		want = "TEXT: " + strings.ReplaceAll(cells, "_", " ")
+		if got := outcome(t, oneColumn(cells), Options{AllTypes: true}); got != want {
+			t.Errorf("%s for a script: got %s, want %s", cells, got, want)
+		}
+	}
+}
+
+func TestMergedCellsAndUnits(t *testing.T) {
+	merged := func(v any, to string) any { return workbooks.Merged{Value: v, To: to} }
+	file := workbooks.New(t, workbooks.Sheet{
+		{"Sales"},
+		{merged("area", "A3"), merged(2026, "C2")},
+		{nil, "Q1", "Q2"},
+		{merged("North", "A5"), merged(5, "B5"), workbooks.Formatted{Value: 1, Code: `0 "kg"`}},
+		{nil, nil, workbooks.Formatted{Value: 2, Code: `0 "g"`}},
+	})
+
+	l, rows, err := read(t, file, Options{Dialect: Dialect{AsShown: true}, AsStored: []string{"2026 Q1"}})
+	if want := "North|5|1 North||2"; err != nil || rows != want {
+		t.Fatalf("got %s, %v; want %s", rows, err, want)
+	}
+
+	var notes []string
+	for _, n := range l.Notes {
+		notes = append(notes, n.Column+" "+n.Kind)
+	}
+	if got, want := strings.Join(notes, ", "), "2026 Q2 unit, area merged, 2026 Q1 merged-number, 2026 Q2 units"; got != want {
+		t.Errorf("got the notes %s, want %s", got, want)
+	}
+}

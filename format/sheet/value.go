@@ -23,11 +23,14 @@ const (
 	YearFirst    Reading = "date-ymd"
 	serialDate   Reading = "date-serial" // 46095; never guessed
 	boolean      Reading = "boolean"
+	timeOfDay    Reading = "time"
+	duration     Reading = "duration"
+	hours        Reading = "hours" // 8:30 as 8.5; never guessed
 )
 
 // Readings returns all readings.
 func Readings() []Reading {
-	return []Reading{DecimalPoint, DecimalComma, DayFirst, MonthFirst, YearFirst, serialDate, boolean, Text}
+	return []Reading{DecimalPoint, DecimalComma, DayFirst, MonthFirst, YearFirst, serialDate, timeOfDay, duration, hours, boolean, Text}
 }
 
 // value is a parsed cell.
@@ -48,6 +51,8 @@ func (r Reading) readTyped(cell string, k kind) (value, bool) {
 	case k == numberKind && (r == DecimalPoint || r == DecimalComma):
 		_, err := strconv.ParseInt(cell, 10, 64)
 		return value{text: cell, fine: err != nil}, true
+	case k == durationKind && r == timeOfDay:
+		return value{}, false
 	case k == timeKind && dateLayouts[r] != nil:
 		return YearFirst.read(cell)
 	}
@@ -60,6 +65,8 @@ func (r Reading) read(cell string) (value, bool) {
 		return value{text: cell}, true
 	case serialDate:
 		return readSerial(cell)
+	case timeOfDay, duration, hours:
+		return r.readClock(cell)
 	case boolean:
 		return readBoolean(cell)
 	case DecimalPoint:
@@ -98,6 +105,12 @@ var missingTexts = strings.Fields(`NA N/A n/a #N/A n.a. NaN nan NULL null None \
 func (t target) isMissing(cell string) bool {
 	return slices.Contains(missingTexts, strings.TrimSpace(cell)) && (cell != "NaN" || t != numberTarget)
 }
+
+// formulaError matches what a spreadsheet shows for a formula that has failed.
+var formulaError = lazyregexp.New(`^#(DIV/0!|VALUE!|REF!|NAME\?|NUM!|NULL!|SPILL!|CALC!|WERT!|BEZUG!|ZAHL!|NV)$`)
+
+// isFailure reports whether a cell is a formula's error that counts as a missing value.
+func (d Dialect) isFailure(cell string) bool { return d.AsShown && formulaError.MatchString(cell) }
 
 func isNumber(cell string) bool {
 	_, point := DecimalPoint.read(cell)

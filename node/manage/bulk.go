@@ -33,6 +33,7 @@ type (
 		partialName         bool   // Name lacks one of the two
 
 		line    int   // line in the CSV file; 0: not from a file
+		hidden  bool  // in a workbook
 		problem error // why the row could not be parsed
 	}
 	BulkOptions struct {
@@ -54,6 +55,7 @@ type (
 
 		HeaderLine int      `json:"header_line,omitempty" help:"the line that names the columns; those above it are not read"`
 		Ignored    []string `json:"ignored_columns,omitempty" help:"the columns that were not read"`
+		Warnings   []string `json:"warnings,omitempty" help:"the rows that count, but may be mistakes"`
 	}
 	Change struct {
 		Address  string   `json:"address"`

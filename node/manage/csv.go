@@ -40,6 +40,7 @@ func (d *Directory) importAccounts(ctx context.Context, in strictImport) (Provis
 
 	done, err := d.provision(ctx, all, in.BulkOptions, in.SkipInvalid)
 	done.HeaderLine, done.Ignored = h.line, h.ignored
+	done.Warnings = warningsOf(all)
 	if err == nil && !done.DryRun {
 		audit := journal.New(d.Replica)
 		for _, c := range done.Changes {
@@ -47,6 +48,26 @@ func (d *Directory) importAccounts(ctx context.Context, in strictImport) (Provis
 		}
 	}
 	return done, err
+}
+
+// leastQuota is the size in bytes below which a quota was probably meant in a larger unit.
+const leastQuota = 1_000_000
+
+// warningsOf points out the rows that are applied, though the file's author may have meant otherwise.
+func warningsOf(all []Wanted) (warnings []string) {
+	for _, w := range all {
+		if w.problem != nil || len(warnings) >= maxProblems {
+			continue
+		}
+
+		if w.hidden {
+			warnings = append(warnings, fmt.Sprintf("line %d: the sheet hides this row, but it counts; delete it to leave it out", w.line))
+		}
+		if q := w.QuotaBytes; q != nil && *q > 0 && *q < leastQuota {
+			warnings = append(warnings, fmt.Sprintf("line %d: hardly any mail fits a quota of %d bytes; write a unit, as in %[2]dMB or 2GB", w.line, *q))
+		}
+	}
+	return warnings
 }
 
 // noAndYes holds pairs of words for false and true.
@@ -125,7 +146,7 @@ func (in ImportRequest) rows() (all []Wanted, h header, err error) {
 		case err != nil:
 			return nil, h, err
 		case strings.TrimSpace(strings.Join(record, "")) != "":
-			w := Wanted{line: line}
+			w := Wanted{line: line, hidden: r.Hidden()}
 			w.problem = w.read(h.fields, record)
 			all = append(all, w)
 		}

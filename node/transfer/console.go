@@ -65,6 +65,7 @@ func (f ConsoleFiles) Import(
 		Format:  from.Format,
 		Table:   from.Table,
 		Layout:  from.Layout,
+		Replace: from.Replace,
 		Scratch: filepath.Dir(from.Path),
 		Most:    max(min(maxScratch, f.replica.Store.SQLEngine().Disk.Available()/2), 1),
 	}

@@ -42,6 +42,9 @@ func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.L
 	defer in.Close()
 	defer context.AfterFunc(ctx, func() { in.Close() })()
 	l, err := sheet.Inspect(in, o)
+	if err == nil && !postgreSQL {
+		csvtype.FitClocksToSQLite(l)
+	}
 	if err == nil && !postgreSQL && !o.AllTypes && l.Sheet == "" {
 		csvtype.KeepISODatesAsText(l)
 	}

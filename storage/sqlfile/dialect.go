@@ -153,7 +153,8 @@ func (s *sqliteSchema) createViewsEarly() {
 
 // csvTypes maps the types of a CSV file's columns to PostgreSQL's.
 var csvTypes = map[string]string{"TEXT": "text", "DATE": "date", "TIMESTAMP": "timestamp",
-	"REAL": "numeric", "INTEGER": "bigint", "TIMESTAMPTZ": "timestamptz", "BOOLEAN": "boolean", "BLOB": "bytea"}
+	"REAL": "numeric", "INTEGER": "bigint", "TIMESTAMPTZ": "timestamptz", "BOOLEAN": "boolean", "BLOB": "bytea",
+	"TIME": "time", "INTERVAL": "interval"}
 
 // typeForPostgreSQL gives the table of a CSV file PostgreSQL's types.
 func (in *Import) typeForPostgreSQL(t *sqliteTable) error {

@@ -121,6 +121,10 @@ func (in *Import) Unfinished() bool { return in.marked }
 // Run copies the file in one transaction or, for a file too large for that, in separately committed
 // parts.
 func (in *Import) Run(ctx context.Context, to Peer, parts bool, bar Progress) error {
+	if _, local := to.(nodePeer); in.file.Replace && (parts || !local || !in.append) {
+		return errNotReplaced("only one table can be replaced, and not in parts")
+	}
+
 	to, postgreSQL, err := prepare(ctx, to, in.append)
 	if err == nil {
 		err = in.useStoredTable(ctx, to)
@@ -143,7 +147,9 @@ func (in *Import) Run(ctx context.Context, to Peer, parts bool, bar Progress) er
 		return in.copyAndAccount()
 	}
 	err = in.peer.send(ctx, in.begin())
-	if err == nil {
+	if err == nil && in.file.Replace {
+		err = in.replace()
+	} else if err == nil {
 		err = in.copyAndAccount()
 	}
 	if err != nil {

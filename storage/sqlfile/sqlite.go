@@ -40,6 +40,9 @@ type File struct {
 	Spreadsheet string
 	// Lossless exports CSV that an import reads back unchanged, whatever its values.
 	Lossless bool
+	// Replace deletes the table's rows in the transaction that imports CSV or a workbook. It needs a [Local]
+	// peer, and fails if other tables would lose or change rows, or if mail would be sent.
+	Replace bool
 	// Omit is called for each item that cannot be copied, and the rest is copied. If it is nil,
 	// such an item is an error.
 	Omit func(problem string)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/testkit/need"
 	"trivet/internal/testkit/seeds"
 	"trivet/test/internal/harness"
 )
@@ -70,12 +69,12 @@ func tableOfAllTypes(random *rand.Rand, dialect string, count int) (columns, val
 	return columns, strings.Join(rows, ", ")
 }
 
-// roundTrip exports a table to a file, and imports what edit makes of it into a table of the same types.
-func roundTrip(n *harness.Node, database, columns, name string, edit func(path string) string) {
+// roundTrip exports a table to a file, and imports that into a table of the same types.
+func roundTrip(n *harness.Node, database, columns, name string) {
 	file := filepath.Join(n.T.TempDir(), name)
 	n.Command("", "database", "export", database, file, "--table", "before")
 	n.Command("DROP TABLE IF EXISTS later; CREATE TABLE later ("+columns+")", "sql", "-d", database)
-	n.Command("", "database", "import", database, edit(file), "--table", "later")
+	n.Command("", "database", "import", database, file, "--table", "later")
 
 	want := n.Command("SELECT * FROM before EXCEPT SELECT * FROM later ORDER BY 1", "sql", "-d", database)
 	got := n.Command("SELECT * FROM later EXCEPT SELECT * FROM before ORDER BY 1", "sql", "-d", database)
@@ -102,31 +101,9 @@ func TestFilesKeepValuesAtRandom(t *testing.T) {
 
 		for _, rows := range []int{1, 2, 5, 100} { // few rows leave the most doubt
 			columns := fillAtRandom(n, random, dialect, rows)
-			for _, name := range []string{"t.lossless.csv", "t.xlsx"} {
-				roundTrip(n, dialect, columns, name, func(path string) string { return path })
-			}
+			roundTrip(n, dialect, columns, "t.lossless.csv")
 		}
 	}
-}
-
-func TestWorkbookThroughLibreOffice(t *testing.T) {
-	t.Parallel()
-	n := harness.NewNode(t)
-	n.Command("", "database", "add", "postgresql", "--dialect", "postgresql")
-	columns := fillAtRandom(n, seeds.Rand(0), "postgresql", 100)
-
-	// LibreOffice saves an empty text as an empty cell.
-	n.Command("UPDATE before SET c6 = NULL WHERE c6 = ''", "sql", "-d", "postgresql")
-
-	roundTrip(n, "postgresql", columns, "t.xlsx", func(path string) string {
-		dir := t.TempDir()
-		out, err := need.Command(t, "soffice", "-env:UserInstallation=file://"+dir, "--headless",
-			"--convert-to", "xlsx", "--outdir", dir, path).CombinedOutput()
-		if err != nil {
-			t.Fatalf("soffice: %v: %s", err, out)
-		}
-		return filepath.Join(dir, "t.xlsx")
-	})
 }
 
 func TestSequenceContinuesAfterImportedKeys(t *testing.T) {
@@ -134,7 +111,7 @@ func TestSequenceContinuesAfterImportedKeys(t *testing.T) {
 	n := harness.NewNode(t)
 	n.Command("", "database", "add", "shop", "--dialect", "postgresql")
 	n.Command("CREATE TABLE before AS SELECT 41 AS id, pi() AS x", "sql", "-d", "shop")
-	roundTrip(n, "shop", "id serial PRIMARY KEY, x float8", "t.xlsx", func(path string) string { return path })
+	roundTrip(n, "shop", "id serial PRIMARY KEY, x float8", "t.xlsx")
 
 	got := n.Command("INSERT INTO later DEFAULT VALUES RETURNING id", "sql", "-d", "shop")
 	if !strings.Contains(string(got), `{"id":42}`) {

@@ -41,6 +41,8 @@ type File struct {
 	Spreadsheet string
 	// Lossless selects the form of CSV that keeps every value.
 	Lossless bool
+	// Replace deletes the rows of the table in the transaction of the import.
+	Replace bool
 }
 
 // oneTable reports whether the file's format holds a single table.
@@ -118,6 +120,8 @@ type filesPage struct {
 	Copied   *Copied            // what was imported
 	Skipped  []sheet.SkippedRow // rows that were skipped
 	Suspects []sheet.Cell       // rows that were imported, though they may be totals
+	Table    string             // into which they went, if there is one
+	Differs  int                // the first line where the sheet shows something else than was imported
 	At       string             // distinguishes successive imports
 	File     File               // as entered in the form
 	Form     url.Values         // its other fields
@@ -177,6 +181,7 @@ func (c *Console) showFiles(w http.ResponseWriter, r *http.Request, v *web.Visit
 		already, _ := strconv.ParseInt(form.Get("already"), 10, 64) // 0 if there is none
 		p.Copied = &Copied{tables, rows, already}
 		p.At = form.Get("at")
+		p.Differs, _ = strconv.Atoi(form.Get("differs")) // 0 if there is none
 	}
 
 	return c.renderFiles(w, r, v, session, p, http.StatusOK)

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +20,7 @@ import (
 	"trivet/format/sheet"
 	"trivet/internal/base/crypt"
 	"trivet/internal/base/csvfile"
+	"trivet/internal/storage/csvtype"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -51,16 +54,37 @@ func (c *Console) importFile(w http.ResponseWriter, r *http.Request, v *web.Visi
 		return c.refuse(w, r, v, session, p, err)
 	}
 
-	at := strconv.FormatInt(c.now().UnixMilli(), 36)
-	if l := p.File.Layout; l != nil && len(l.Skipped)+len(l.Suspects) > 0 { // too much for a redirect's URL
-		done := &filesPage{databaseEntry: d, Copied: &copied, Skipped: l.Skipped, Suspects: l.Suspects, At: at}
-		return c.renderFiles(w, r, v, session, done, http.StatusOK)
+	return c.reportImport(w, r, v, session, p, copied)
+}
+
+// reportImport shows the table if all went as previewed, and otherwise what became of the file's rows.
+func (c *Console) reportImport(w http.ResponseWriter, r *http.Request, v *web.Visit, session storage.SQLSession, p *filesPage, copied Copied) error {
+	l := cmp.Or(p.File.Layout, &sheet.Layout{})
+	previewed := p.Form.Has("review") && p.File.oneTable()
+	if previewed && l.Invalid() == 0 && copied.Already == 0 {
+		table := url.Values{keyTable: {p.Table}, keyImported: {strconv.FormatInt(copied.Rows, 10)}}
+		http.Redirect(w, r, "/sql/"+p.Name+"?"+table.Encode(), http.StatusSeeOther)
+		return nil
 	}
 
-	back := url.Values{"already": {strconv.FormatInt(copied.Already, 10)}, "tables": {strconv.Itoa(copied.Tables)}, "rows": {strconv.FormatInt(copied.Rows, 10)}, "at": {at}}
-	http.Redirect(w, r, "/sql/"+d.Name+"/files?"+back.Encode(), http.StatusSeeOther)
+	done := &filesPage{databaseEntry: p.databaseEntry, Table: p.Table, Copied: &copied, Skipped: l.Skipped, Suspects: l.Suspects,
+		At: strconv.FormatInt(c.now().UnixMilli(), 36)}
+	back := url.Values{"already": {strconv.FormatInt(copied.Already, 10)}, "tables": {strconv.Itoa(copied.Tables)},
+		"rows": {strconv.FormatInt(copied.Rows, 10)}, "at": {done.At}}
+	if i := slices.IndexFunc(l.Notes, csvtype.OffersChoice); i >= 0 && !l.AsShown {
+		done.Differs = l.Notes[i].Line
+		back.Set("differs", strconv.Itoa(done.Differs))
+	}
+
+	if previewed || len(l.Skipped)+len(l.Suspects) > 0 { // too much for a redirect's URL
+		return c.renderFiles(w, r, v, session, done, http.StatusOK)
+	}
+	http.Redirect(w, r, "/sql/"+p.Name+"/files?"+back.Encode(), http.StatusSeeOther)
 	return nil
 }
+
+// keyImported tells the page of a table how many rows were imported.
+const keyImported = "_imported"
 
 // noteImport records an import in the journal.
 func (c *Console) noteImport(v *web.Visit, database string, err error) {
@@ -116,6 +140,7 @@ func (c *Console) receiveAndImport(w http.ResponseWriter, r *http.Request, sessi
 			return Copied{}, err
 		}
 		p.File.Layout = f.Layout
+		f.Replace = p.Review != nil && p.Review.Existing > 0 && p.Form.Get("existing") == "replace"
 	} else if p.Form.Has("preview") {
 		return Copied{}, errNoPreview
 	}
@@ -211,6 +236,7 @@ func (c *Console) spool(part *multipart.Part, path string) (err error) {
 // refuse shows the form again, with the reason why the import failed.
 func (c *Console) refuse(w http.ResponseWriter, r *http.Request, v *web.Visit, session storage.SQLSession, p *filesPage, err error) error {
 	status := http.StatusBadRequest
+	p.Review = nil
 	p.Problem = &fileProblem{After: "sql.file-nothing"}
 	switch {
 	case errors.Is(err, errNoFile):
@@ -239,7 +265,7 @@ func (c *Console) refuse(w http.ResponseWriter, r *http.Request, v *web.Visit, s
 
 // fileTexts maps an import's SQLSTATE, or its class, to the catalogue key of the advice.
 var fileTexts = map[string]string{
-	"42501": "sql.file-denied", "42P07": "sql.file-exists", "40001": "sql.file-conflict", "40003": "sql.file-unknown", "53100": "sql.file-full",
+	"2BP01": "sql.file-not-replaced", "42501": "sql.file-denied", "42P07": "sql.file-exists", "40001": "sql.file-conflict", "40003": "sql.file-unknown", "53100": "sql.file-full",
 	"54000": "sql.file-much", "25P03": "sql.file-much", "57014": "sql.file-much", "57": "sql.file-unavailable", "23": "sql.file-constraint",
 }
 

@@ -3,7 +3,6 @@ package sql
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -18,49 +17,6 @@ import (
 	"trivet/storage"
 	"trivet/web"
 )
-
-// review shows how a CSV file would be read. The node stores nothing in between: the form sends the
-// file again, with Token and a reading for each column.
-type review struct {
-	*sheet.Layout
-	Token string // hash of the layout
-}
-
-// Readings returns the ways in which a column can be read.
-func (review) Readings(c sheet.Column) []sheet.Reading {
-	if c.Choices[0] != "" {
-		return c.Choices[:]
-	}
-	return sheet.Readings()
-}
-
-// Asks reports whether the user must choose a column's reading.
-func (review) Asks(c sheet.Column) bool { return c.Reason == sheet.Ambiguous }
-
-// PreviewJSON returns [sheet.Layout.Preview] for the script that shows it.
-func (r review) PreviewJSON(column int, reading sheet.Reading) string {
-	encoded, _ := json.Marshal(r.Preview(column, reading)) // strings cannot fail
-	return string(encoded)
-}
-
-// PreviewRows returns the first rows as they will be stored. NULL is nil.
-func (r review) PreviewRows() (rows [][]*string) {
-	for i, c := range r.Columns {
-		for n, value := range r.Preview(i, c.Reading) {
-			if i == 0 {
-				rows = append(rows, nil)
-			}
-			if r.Asks(c) {
-				value = new("?")
-			}
-			rows[n] = append(rows[n], value)
-		}
-	}
-	return rows
-}
-
-// Because exposes [Because] to the template.
-func (review) Because(c sheet.Column) web.Phrase { return Because(c) }
 
 // Because explains the reading chosen for a CSV column, for both the page and the command line.
 func Because(c sheet.Column) web.Phrase {
@@ -79,10 +35,29 @@ func WhySkipped(row sheet.SkippedRow) web.Phrase {
 	return web.NewPhrase("sql.skipped-"+string(row.Reason), row.Line, strconv.Quote(row.Text))
 }
 
+// Remark words a note about a workbook, for both the page and the command line.
+func Remark(n sheet.Note) web.Phrase {
+	key := "sql.note-" + n.Kind
+
+	switch n.Kind {
+	case "format", "unit":
+		return web.NewPhrase(key, n.Line, strconv.Quote(n.Shown), strconv.Quote(n.Stored))
+	case "merged", "merged-number", "spanning":
+		return web.NewPhrase(key, n.Range, strconv.Quote(n.Shown))
+	case "units":
+		return web.NewPhrase(key, n.Line, strconv.Quote(n.Shown))
+	case "hidden-rows":
+		return web.NewPhrase(key, n.Count, n.Line)
+	case "header":
+		return web.NewPhrase(key, n.Line)
+	}
+	return web.NewPhrase(key)
+}
+
 // errReview ends an import that waits for its layout to be confirmed.
 var errReview = errors.New("the layout is not confirmed")
 
-// layout decides how a CSV file is read. If the form asks for a review, guesses must be confirmed
+// layout decides how a CSV file is read. If the form asks for a review, that must be confirmed
 // first. It then sets p.Review, or p.Sheets if a sheet must be chosen, and returns errReview.
 func (p *filesPage) layout(
 	ctx context.Context, s storage.SQLSession, f File,
@@ -97,6 +72,8 @@ func (p *filesPage) layout(
 	o.Sheet = p.Form.Get("sheet")
 	o.Lossless = f.Lossless
 	o.AllTypes = p.Form.Has("review") || p.Form.Has("all-types")
+	o.AsShown = p.Form.Has("review")
+	o.AsStored = storedColumns(p.Form)
 	if null := p.Form.Get("null"); null != "" {
 		o.Nulls = []string{null}
 	}
@@ -106,8 +83,9 @@ func (p *filesPage) layout(
 		return nil, err
 	}
 
+	p.Table = dialect.StoredTable(f.Table, named)
 	types := storage.SQLStatement{SQL: "SELECT name, type FROM pragma_table_info($1)",
-		Args: []storage.SQLValue{dialect.StoredTable(f.Table, named)}}
+		Args: []storage.SQLValue{p.Table}}
 	rows, err := s.Inspect(ctx, types)
 	if err != nil {
 		return nil, err
@@ -132,16 +110,36 @@ func (p *filesPage) layout(
 		return l, nil
 	}
 
-	switch confirmed := confirms(ctx, p.Form.Get("confirmed"), l, f.Path, o); {
-	case p.Form.Has("preview"), l.Guessed() && !confirmed, confirmed && leavesOpen(l, p.Form):
-		p.Review = &review{l, layoutToken(l)}
+	return p.confirm(ctx, s, f.Path, l, o)
+}
+
+// confirm returns the layout with the answers of the form, or errReview if the form does not answer this review.
+func (p *filesPage) confirm(ctx context.Context, s storage.SQLSession, path string, l *sheet.Layout, o sheet.Options) (_ *sheet.Layout, err error) {
+	r := &review{Layout: l, Token: layoutToken(l), Table: p.Table, form: p.Form, options: o}
+	confirmed := confirms(ctx, p.Form.Get("confirmed"), l, path, o)
+	if err := r.countExisting(ctx, s); err != nil {
+		return nil, err
+	}
+	p.Review = r
+	p.Table = r.Table
+
+	fitToDialect(l, s)
+	if p.Form.Has("preview") || !confirmed || !r.answered() {
 		return nil, errReview
-	case confirmed:
-		if o.Columns = chosen(l, p.Form); o.Columns != nil {
-			return inspect(ctx, f.Path, o)
+	}
+
+	if o.Columns = chosen(l, p.Form); o.Columns != nil {
+		if l, err = inspect(ctx, path, o); err == nil {
+			fitToDialect(l, s)
 		}
 	}
-	return l, nil
+	return l, err
+}
+
+func fitToDialect(l *sheet.Layout, s storage.SQLSession) {
+	if !dialect.Translates(s) {
+		csvtype.FitClocksToSQLite(l)
+	}
 }
 
 func layoutToken(l *sheet.Layout) string {
@@ -161,16 +159,6 @@ func confirms(ctx context.Context, token string, l *sheet.Layout, path string, o
 	o.SkipTotals = !o.SkipTotals
 	shown, err := inspect(ctx, path, o)
 	return err == nil && token == layoutToken(shown)
-}
-
-// leavesOpen reports whether a form lacks the reading of a column.
-func leavesOpen(l *sheet.Layout, form url.Values) bool {
-	for i := range l.Columns {
-		if form.Get(fmt.Sprint("column-", i)) == "" {
-			return true
-		}
-	}
-	return false
 }
 
 // chosen returns the readings of all columns if the user changed any, so that the others are not

@@ -42,6 +42,9 @@ func importCommand(c *cli.Invocation) *cobra.Command {
 		for _, problem := range p.Problems {
 			fmt.Fprintln(w, problem)
 		}
+		for _, warning := range p.Warnings {
+			fmt.Fprintln(w, "warning:", warning)
+		}
 		if p.HeaderLine > 1 {
 			fmt.Fprintf(w, "The lines above the header in line %d were not read.\n", p.HeaderLine)
 		}

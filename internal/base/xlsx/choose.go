@@ -39,7 +39,7 @@ func (w *Workbook) Choose(name string) (found Sheet, _ error) {
 }
 
 func (w *Workbook) isEmpty(s Sheet) bool {
-	rows, err := w.Rows(s)
+	rows, err := w.storedRows(s)
 	if err == nil {
 		_, _, err = rows.Next()
 	}

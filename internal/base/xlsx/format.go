@@ -13,14 +13,18 @@ import (
 // format classifies a number format.
 type format struct {
 	date, clock bool
-	digits      int // of a code that is padded with zeros
+	digits      int       // of a code that is padded with zeros
+	elapsed     bool      // the hours go beyond a day
+	sections    []section // of a format for numbers
 }
 
 // builtIn returns a format that has only a number (ECMA-376 part 1, section 18.8.30).
 func builtIn(id int) format {
 	switch {
+	case id == 9, id == 10:
+		return format{sections: percentage}
 	case id >= 18 && id <= 21, id == 32, id == 33, id >= 45 && id <= 47:
-		return format{clock: true}
+		return format{clock: true, elapsed: id >= 45}
 	case id >= 14 && id <= 22, id >= 27 && id <= 36, id >= 50 && id <= 58:
 		return format{date: true, clock: id == 22}
 	}
@@ -38,11 +42,20 @@ func parseFormat(code string) format {
 		return format{digits: len(code)}
 	}
 
-	code = strings.ToLower(code)
-	letters := decoration.ReplaceAllString(code, "")
-	clock := strings.ContainsAny(letters, "hs") || elapsed.MatchString(code)
-	return format{date: strings.ContainsAny(letters, "yd") || strings.Contains(letters, "m") && !clock, clock: clock}
+	lower := strings.ToLower(code)
+	letters := decoration.ReplaceAllString(lower, "")
+
+	f := format{elapsed: elapsed.MatchString(lower)}
+	f.clock = strings.ContainsAny(letters, "hs") || f.elapsed
+	f.date = strings.ContainsAny(letters, "yd") || strings.Contains(letters, "m") && !f.clock
+	if !f.date && !f.clock {
+		f.sections = parseSections(code)
+	}
+	return f
 }
+
+// maxFormats is more than the styles that a spreadsheet allows.
+const maxFormats = 1 << 16
 
 // readFormats reads the number formats of the styles. name may be empty.
 func (w *Workbook) readFormats(name string) error {
@@ -63,7 +76,7 @@ func (w *Workbook) readFormats(name string) error {
 	}
 
 	custom := map[int]format{}
-	for _, f := range styles.Formats {
+	for _, f := range styles.Formats[:min(len(styles.Formats), maxFormats)] {
 		custom[f.ID] = parseFormat(f.Code)
 	}
 
@@ -107,16 +120,32 @@ func (w *Workbook) numberCell(number float64, stored, style string) Cell {
 
 	switch {
 	case f.date && isTime && whole && !f.clock:
-		return Cell{Time, t.Format(time.DateOnly)}
+		return plain(Time, t.Format(time.DateOnly))
 	case f.date && isTime:
-		return Cell{Time, t.Format(time.DateTime + ".999")}
-	case f.clock && !f.date && number >= 0 && number < unixDay:
-		span := time.UnixMilli(int64(math.Round(number * dayMilli))).UTC()
-		return Cell{Text, fmt.Sprintf("%02d:%s", span.Unix()/3600, span.Format("04:05.999"))}
+		return plain(Time, t.Format(time.DateTime+".999"))
+	case f.clock && !f.date && math.Abs(number) < unixDay:
+		return f.clockCell(number, stored)
+	case f.clock && isTime:
+		return Cell{Stored: Value{Number, numberText(number, stored)}, Shown: Value{Time, t.Format(time.DateTime + ".999")}}
 	case f.digits > 0 && whole && number >= 0:
-		return Cell{Text, fmt.Sprintf("%0*.f", f.digits, number)}
+		return plain(Text, fmt.Sprintf("%0*.f", f.digits, number))
 	}
-	return Cell{Number, numberText(number, stored)}
+	return f.show(number, numberText(number, stored))
+}
+
+// clockCell returns a time of day or a duration.
+func (f format) clockCell(days float64, stored string) Cell {
+	span := time.UnixMilli(int64(math.Round(math.Abs(days) * dayMilli))).UTC()
+	c := plain(Text, fmt.Sprintf("%02d:%s", span.Unix()/3600, span.Format("04:05.999")))
+
+	if f.elapsed {
+		c.Shown.Kind = Duration
+	}
+	if days < 0 {
+		c.Stored = Value{Number, numberText(days, stored)}
+		c.Shown.Text = "-" + c.Shown.Text
+	}
+	return c
 }
 
 // numberText returns the shortest text of a number. A file may have 0.1 as 0.10000000000000001.

@@ -1,6 +1,7 @@
 package xlsx
 
 import (
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -92,14 +93,15 @@ func (p *part) find(name, parent string) (element xml.StartElement, found bool, 
 // content holds the children of a cell or of a shared text.
 type content struct {
 	text    string
-	hasText bool // even if it is empty
+	inline  string // only the runs
+	hasText bool   // even if it is empty
 	formula bool
 }
 
 // content reads up to the end of the open element, and joins its runs of text.
 func (p *part) content(element string) (c content, _ error) {
-	var text strings.Builder
-	inText := false
+	var value, runs strings.Builder // some programs write both
+	open := ""
 
 	for {
 		token, err := p.Token()
@@ -109,8 +111,8 @@ func (p *part) content(element string) (c content, _ error) {
 
 		switch t := token.(type) {
 		case xml.StartElement:
-			inText = t.Name.Local == "v" || t.Name.Local == "t"
-			c.hasText = c.hasText || inText
+			open = t.Name.Local
+			c.hasText = c.hasText || open == "v" || open == "t"
 			c.formula = c.formula || t.Name.Local == "f"
 			if t.Name.Local == "rPh" { // a guide to pronunciation
 				if _, _, err := p.find("", "rPh"); err != nil {
@@ -118,13 +120,17 @@ func (p *part) content(element string) (c content, _ error) {
 				}
 			}
 		case xml.CharData:
-			if inText {
-				text.Write(t)
+			switch open {
+			case "v":
+				value.Write(t)
+			case "t":
+				runs.Write(t)
 			}
 		case xml.EndElement:
-			inText = false
+			open = ""
 			if t.Name.Local == element {
-				c.text = unescape(text.String())
+				c.text = unescape(cmp.Or(value.String(), runs.String()))
+				c.inline = unescape(runs.String())
 				return c, nil
 			}
 		}

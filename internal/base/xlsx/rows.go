@@ -21,17 +21,25 @@ type Kind uint8
 
 // The kinds of cells.
 const (
-	Empty   Kind = iota
-	Text         // also an error such as #N/A, a time of day, or a code with leading zeros
-	Number       // with a decimal point
-	Time         // 2026-12-24, or with 18:00:00 after a space
-	Boolean      // true or false
+	Empty    Kind = iota
+	Text          // also an error such as #N/A, a time of day, or a code with leading zeros
+	Number        // with a decimal point
+	Time          // 2026-12-24, or with 18:00:00 after a space
+	Boolean       // true or false
+	Duration      // 26:30:00; only as a shown value
 )
 
-// Cell is a value, whatever its format shows of it. That of a formula is its last result.
-type Cell struct {
+// Value is the content of a cell. That of a formula is its last result.
+type Value struct {
 	Kind Kind
 	Text string
+}
+
+// Cell has a value as the file stores it, and as a reader of the sheet understands it. Neither is rounded.
+type Cell struct {
+	Stored, Shown Value
+	Unit          string // that the format puts beside the shown number
+	Merged        *Range // nil unless the cell is merged with others
 }
 
 // Rows reads a sheet.
@@ -41,10 +49,26 @@ type Rows struct {
 	number   int
 	bytes    int64 // of all cells so far, which may repeat a long shared text
 	ended    bool
+	hidden   bool // the last row
+	arrangement
 }
 
 // Rows opens one of the workbook's sheets.
 func (w *Workbook) Rows(s Sheet) (*Rows, error) {
+	r, err := w.storedRows(s)
+	if err != nil {
+		return nil, err
+	}
+
+	r.arrangement, err = w.arrangementOf(s)
+	return r, err
+}
+
+// Hidden reports whether the sheet hides the row that Next returned.
+func (r *Rows) Hidden() bool { return r.hidden }
+
+// storedRows opens a sheet without looking for merged cells.
+func (w *Workbook) storedRows(s Sheet) (*Rows, error) {
 	p, err := w.openPart(s.part)
 	return &Rows{workbook: w, part: p}, err
 }
@@ -69,8 +93,12 @@ func (r *Rows) Next() (cells []Cell, number int, _ error) {
 			return nil, 0, damaged(fmt.Errorf("a sheet has more than %d rows", maxRows))
 		}
 
-		if cells, err = r.readCells(); err != nil || cells != nil {
-			return cells, r.number, err
+		r.hidden = isTrue(attribute(row, "hidden"))
+		if cells, err = r.readCells(); err != nil {
+			return nil, 0, err
+		}
+		if cells != nil {
+			return r.merge(cells), r.number, nil
 		}
 	}
 	return nil, 0, io.EOF
@@ -94,11 +122,11 @@ func (r *Rows) readCells() (cells []Cell, _ error) {
 		if err != nil {
 			return nil, fmt.Errorf("row %d, column %d: %w", r.number, column, err)
 		}
-		if cell.Kind == Empty {
+		if cell.Stored.Kind == Empty {
 			continue
 		}
 
-		r.bytes += int64(len(cell.Text) + column - len(cells))
+		r.bytes += int64(max(len(cell.Stored.Text), len(cell.Shown.Text)) + column - len(cells))
 		if r.bytes-before > maxElement {
 			return nil, errLongElement
 		}
@@ -122,6 +150,13 @@ func columnOf(reference string) (column int) {
 	return column
 }
 
+func isTrue(text string) bool { return text == "1" || text == "true" }
+
+// plain returns a cell that shows what it stores.
+func plain(kind Kind, text string) Cell {
+	return Cell{Stored: Value{kind, text}, Shown: Value{kind, text}}
+}
+
 func (r *Rows) readCell(element xml.StartElement) (Cell, error) {
 	c, err := r.part.content("c")
 	if err != nil {
@@ -129,22 +164,24 @@ func (r *Rows) readCell(element xml.StartElement) (Cell, error) {
 	}
 
 	switch kind := attribute(element, "t"); {
-	case kind == "inlineStr", kind == "e", kind == "str" && c.text != "":
-		return Cell{Text, c.text}, nil
+	case kind == "inlineStr":
+		return plain(Text, cmp.Or(c.inline, c.text)), nil
+	case kind == "e", kind == "str" && c.text != "":
+		return plain(Text, c.text), nil
 	case c.text == "" && c.formula && (kind != "str" || !c.hasText):
 		return Cell{}, errors.New("the formula has no result; open the workbook in a spreadsheet, and save it")
 	case c.text == "":
 		return Cell{}, nil
 	case kind == "b":
-		return Cell{Boolean, strconv.FormatBool(c.text == "1" || c.text == "true")}, nil
+		return plain(Boolean, strconv.FormatBool(isTrue(c.text))), nil
 	case kind == "d":
-		return Cell{Time, c.text}, nil
+		return plain(Time, c.text), nil
 	case kind == "s":
 		i, err := strconv.Atoi(c.text)
 		if err != nil || i < 0 || i >= len(r.workbook.texts) {
 			return Cell{}, damaged(fmt.Errorf("there is no text number %.20q", c.text))
 		}
-		return Cell{Text, r.workbook.texts[i]}, nil
+		return plain(Text, r.workbook.texts[i]), nil
 	}
 
 	number, err := strconv.ParseFloat(c.text, 64)

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -76,6 +77,11 @@ func Open(file io.ReaderAt, size int64) (*Workbook, error) {
 		return nil, err
 	}
 	return w, w.readTexts(parts.target("sharedStrings"))
+}
+
+// IsPackage reports whether a ZIP archive is one document, such as a workbook, and not a collection of files.
+func IsPackage(archive *zip.Reader) bool {
+	return slices.ContainsFunc(archive.File, func(f *zip.File) bool { return f.Name == "_rels/.rels" })
 }
 
 var errNoWorkbook = errors.New("this is not a text file or an Excel workbook: save the spreadsheet as .xlsx or as 'CSV UTF-8'")

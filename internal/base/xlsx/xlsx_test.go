@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -75,7 +74,7 @@ func TestCellsKeepTheirTypes(t *testing.T) {
 	fromMac := formatted("1", "d/m/yy")
 	fromMac.properties = `<workbookPr date1904="1"/>`
 
-	for p, want := range map[parts]Cell{
+	for p, want := range map[parts]Value{
 		formatted("0.10000000000000001", "0%"): {Number, "0.1"},
 		formatted("46095", `[Red]0 "days"`):    {Number, "46095"},
 		formatted("46095", "dd.mm.yyyy"):       {Time, "2026-03-14"},
@@ -89,7 +88,29 @@ func TestCellsKeepTheirTypes(t *testing.T) {
 		{rows: row(`<c t="s"><v>0</v></c>`),
 			texts: `<si><r><t>a</t></r><r><t>_x000D_b</t></r><rPh><t>sound</t></rPh></si>`}: {Text, "a\rb"},
 	} {
-		if got, err := p.read(t); !slices.Equal(got, []Cell{want}) {
+		if got, err := p.read(t); len(got) != 1 || got[0].Stored != want {
+			t.Errorf("%v: got %v, %v; want %v", p, got, err, want)
+		}
+	}
+}
+
+func TestFormatsThatCarryMeaning(t *testing.T) {
+	const phone = `[&lt;=9999999]###\-####;\(###\)\ ###\-####`
+
+	for p, want := range map[parts]string{
+		formatted("0.07", "0.0%"):                                       "7%",
+		formatted("42", `"INV-"0`):                                      "INV-42",
+		formatted("5551234", phone):                                     "555-1234",
+		formatted("2125551234", phone):                                  "(212) 555-1234",
+		formatted("1234567", `#\ ###\ ##0`):                             "1234567",
+		formatted("-1.234", `#,##0.0\ [$€-407];\(#,##0.0\ [$€-407]\)`):  "-1.234€",
+		formatted("5000", `0,"k"`):                                      "5000",
+		formatted("0", `0;-0;"nil"`):                                    "0",
+		formatted("0", `"yes";;"no"`):                                   "no",
+		formatted("-0.5", "[h]:mm"):                                     "-12:00:00",
+		{rows: row(`<c t="inlineStr"><v>12</v><is><t>12</t></is></c>`)}: "12",
+	} {
+		if got, err := p.read(t); len(got) != 1 || got[0].Shown.Text+got[0].Unit != want {
 			t.Errorf("%v: got %v, %v; want %v", p, got, err, want)
 		}
 	}
@@ -124,8 +145,8 @@ func FuzzWorkbook(f *testing.F) {
 	f.Fuzz(func(t *testing.T, rows, texts, styles string) {
 		cells, _ := parts{rows: rows, texts: texts, styles: styles}.read(t) // most are refused
 		for _, c := range cells {
-			if c.Kind == Number && strings.Trim(c.Text, "0123456789.e+-") != "" {
-				t.Errorf("got the number %q, want one in SQL's notation", c.Text)
+			if c.Shown.Kind == Number && strings.Trim(c.Shown.Text, "0123456789.e+-") != "" {
+				t.Errorf("got the number %q, want one in SQL's notation", c.Shown.Text)
 			}
 		}
 	})

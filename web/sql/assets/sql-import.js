@@ -26,9 +26,15 @@ function preview(reading) {
   });
 }
 
+/** Has the server read the file again, with a column's other values. @param {HTMLSelectElement} values */
+function previewAgain({ form, value, dataset }) {
+  if (value && value !== dataset.previewed) form?.requestSubmit(form.querySelector("[name=preview]"));
+}
+
 addEventListener("change", ({ target }) => {
   if (!(target instanceof HTMLElement)) return;
 
-  if (target instanceof HTMLSelectElement && target.closest(".review")) preview(target);
-  else if (target.matches('[type="file"]')) document.querySelector(".review")?.remove();
+  if (target instanceof HTMLSelectElement && target.closest(".review")) {
+    (target.dataset.previewed ? previewAgain : preview)(target);
+  } else if (target.matches('[type="file"]')) document.querySelector(".review")?.remove();
 });

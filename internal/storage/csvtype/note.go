@@ -1,0 +1,8 @@
+package csvtype
+
+import "trivet/format/sheet"
+
+// OffersChoice reports whether a note is about cells that [sheet.Dialect].AsShown reads differently.
+func OffersChoice(n sheet.Note) bool {
+	return n.Kind == "format" || n.Kind == "merged" || n.Kind == "merged-number" || n.Kind == "header"
+}
