@@ -18,7 +18,7 @@ func (s *Shell) AddSideBar(side sideBar) { s.sides = append(s.sides, side) }
 var settingsEntries = [...]sidebar.Link{
 	{Label: "account.title", Icon: "person"}, {Label: "account.devices", Icon: "server"},
 	{Label: "settings.mail", Icon: "draft"}, {Label: "settings.incoming", Icon: "inbox"},
-	{Label: "mail.tab-folders", Icon: "folder"}, {Label: "mail.tab-moving", Icon: "down"},
+	{Label: "settings.folders", Icon: "folder"}, {Label: "mail.tab-moving", Icon: "down"},
 	{Label: "settings.groupware", Icon: "clock"}, {Label: "settings.advanced", Icon: "code"},
 }
 

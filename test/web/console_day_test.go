@@ -24,6 +24,7 @@ func TestBrowserConsoleDay(t *testing.T) {
 	s.Open("/sql/shop")
 	s.LogIn("admin@"+domain, password)
 	s.browseTable()
+	s.copyAndUndo()
 	s.saveAndUndo()
 	s.keepChart()
 	s.importWorkbook()
@@ -66,6 +67,38 @@ func (s consoleShop) browseTable() {
 	s.click(".result th:last-child .head")
 	s.click(`:popover-open a[href*="_notnull"]`)
 	s.Text("of 119")
+}
+
+func (s consoleShop) wantCopied(text string) {
+	s.T.Helper()
+	s.Until(fmt.Sprintf(`((clipboardData) => {
+		document.dispatchEvent(new ClipboardEvent("copy", {clipboardData}));
+		return clipboardData.getData("text/plain") === %q;
+	})(new DataTransfer())`, text))
+}
+
+func (s consoleShop) copyAndUndo() {
+	const sql = `SELECT '+44 77' AS phone, '{"id":9007199254740993}' AS extra`
+	withCtrl := func(key string) {
+		s.Do("press Ctrl+"+key, chromedp.KeyEvent(key, chromedp.KeyModifiers(kb.ModifierCtrl)))
+	}
+
+	s.Open("/sql/shop?sql=" + url.QueryEscape(sql))
+	s.click("[role=grid] td:first-child")
+	s.wantCopied("+44 77")
+	s.Key(kb.ArrowRight + kb.Enter)
+	s.Until(`document.querySelector(".value pre").textContent === '{\n  "id": 9007199254740993\n}'`)
+	withCtrl("a")
+	s.wantCopied("phone\textra\n'+44 77\t" + `"{""id"":9007199254740993}"`)
+	s.Text("Rows copied: 1.")
+
+	s.run("SELECT 6 * 7|")
+	s.Until(`document.querySelector(".result td").textContent === "42"`)
+	s.click("#sql")
+	withCtrl("z")
+	s.wantEditor(sql)
+	withCtrl("y")
+	s.wantEditor("SELECT 6 * 7")
 }
 
 func (s consoleShop) saveAs(name string) {
@@ -115,7 +148,7 @@ func (s consoleShop) keepChart() {
 		"price / 9000 AS rate FROM item WHERE id < "
 	s.Open("/sql/shop?_view=chart&_chart=line&_by=plant&sql=" + url.QueryEscape(sql+"9"))
 	s.run(sql + "20|")
-	s.Until(`document.querySelectorAll("polyline").length === 3 && document.querySelectorAll(".curve circle").length === 18`)
+	s.Until(`document.querySelectorAll("g:has(polyline)").length === 3 && document.querySelectorAll(".curve circle").length === 18`)
 	s.Accessible(s.axe, "console-lines")
 }
 

@@ -80,8 +80,8 @@ func TestBrowserFiles(t *testing.T) {
 	if err := os.WriteFile(file, []byte("id,name\n3,Nuts & Co\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	again := filepath.Join(t.TempDir(), "added.csv")
-	if err := os.WriteFile(again, []byte("id,name\n1,x\n2,y\n"), 0o600); err != nil {
+	again := filepath.Join(t.TempDir(), "maker.csv")
+	if err := os.WriteFile(again, []byte("id,name\n4,x\n5,y\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	b := browser.New(t, n)
@@ -93,9 +93,15 @@ func TestBrowserFiles(t *testing.T) {
 		b.Do("import", chromedp.SetUploadFiles("[name=file]", []string{file}), browser.Click("form[enctype] button"))
 		b.Text(says)
 	}
-	importing(file, "Imported: 1 table, 1 row.")
-	b.Until(`!document.querySelector("[name=file]").value && document.querySelector("progress").hidden`)
-	importing(file, "UNIQUE constraint failed")
+	confirming := func(file, says string) {
+		t.Helper()
+		importing(file, "The table maker has")
+		b.Do("confirm", chromedp.SetUploadFiles("[name=file]", []string{file}), browser.Click("[value=add]"), browser.Click(".review .primary"))
+		b.Text(says)
+	}
+	confirming(file, "Rows imported: 1.")
+	b.Open("/sql/shop/files")
+	confirming(file, "UNIQUE constraint failed")
 	b.Until(`!!document.querySelector("[name=file]").value`) // it can be sent again
 	b.Shots("files")
 	sums := filepath.Join(t.TempDir(), "sums.txt")
@@ -103,11 +109,11 @@ func TestBrowserFiles(t *testing.T) {
 	if err := os.WriteFile(sums, []byte(sheet), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	importing(sums, "which is ambiguous")
+	importing(sums, "Which date is this?")
 	b.Shots("files-review")
 	b.Do("confirm", chromedp.SetValue("#column-2", "date-mdy"), browser.Click(".review [name=skip-totals]"),
 		browser.Click(".review button"))
-	b.Text("Found 2: 1 imported, 0 already here, 1 skipped.")
+	b.Text("Rows imported: 1.")
 	b.Shots("files-skipped")
 	row := n.Command("", "sql", "-d", "shop", "-c",
 		"SELECT concat_ws(',', name, sum, day) FROM sums")
@@ -116,10 +122,10 @@ func TestBrowserFiles(t *testing.T) {
 	}
 	b.WithoutScript()
 	b.Open("/sql/shop/files")
-	importing(file, "UNIQUE constraint failed")
+	confirming(file, "UNIQUE constraint failed")
 	b.Shots("files-refused")
-	importing(again, "Imported: 1 table, 2 rows.")
-	if got := string(n.Command("", "sql", "-d", "shop", "-c", "SELECT (SELECT count(*) FROM maker) || '+' || (SELECT count(*) FROM added) AS n")); !strings.Contains(got, "3+2") {
+	confirming(again, "Rows imported: 2.")
+	if got := string(n.Command("", "sql", "-d", "shop", "-c", "SELECT count(*) || ' makers' AS n FROM maker")); !strings.Contains(got, "5 makers") {
 		t.Errorf("there are %s", got)
 	}
 	n.Wait("the import in the audit log", func() bool {

@@ -183,10 +183,7 @@ func TestBrowserMailAtWork(t *testing.T) {
 	}
 
 	b.Open("/mail/contacts")
-	b.Text("bob@" + domain)
-	b.Do("name him", browser.Click(".people li:first-child summary"), chromedp.SetValue(".people li:first-child [name=name]", "Bob Builder"), browser.Click(".people li:first-child [value=save]"))
-	b.Text("Bob Builder")
-	b.Shots("mail-contacts")
+	b.Until(`location.pathname === "/contacts"`)
 }
 
 // A node that has lost the others says so, and shows the mail all the same. What is typed stays on the page.

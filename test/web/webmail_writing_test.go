@@ -227,3 +227,19 @@ func TestBrowserWritingDropsAndGuessesNothing(t *testing.T) {
 	}`))
 	d.Text("not attached: plan.txt")
 }
+
+func TestBrowserPasteKeepsMeaning(t *testing.T) {
+	t.Parallel()
+	d := newMailDayOf(t, 2)
+	d.Open("/mail/compose?subject=Offer&to=bob@" + domain)
+	d.Do("paste", browser.Click("#write:not([inert]) .paper"), chromedp.Evaluate[chromedp.Void](`{
+		const clipboardData = new DataTransfer();
+		clipboardData.setData("text/html", '<table><tr><td rowspan=2>Hall<td>12<tr><td>5</table><img src="/logo.png">' +
+			'<p>It is <span style="text-decoration: line-through">not</span> included.</p><ol start=4><li>Agreed</ol>');
+		document.activeElement.dispatchEvent(new ClipboardEvent("paste", { clipboardData }));
+	}`))
+	d.Text("were left out")
+
+	d.sendByKeys()
+	d.bobGets("\n| 5", "~~not~~", "4. Agreed")
+}

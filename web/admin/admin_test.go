@@ -476,7 +476,7 @@ func TestScope(t *testing.T) {
 		{"id":"system","section":"access","kind":"device","scope":"*"}]}`
 	dora, ann := root.as("dora@example.org"), root.as("ann@example.org")
 	for _, path := range []string{"/admin/health", "/admin/sso", "/admin/routes",
-		"/admin/provisioning", "/admin/compliance", "/admin/compliance/example.org",
+		"/admin/provisioning", "/admin/accounts/import", "/admin/compliance", "/admin/compliance/example.org",
 		"/admin/relay", "/admin/spam/senders", "/admin/spam/checks", "/admin/cluster", "/admin/databases", "/admin/databases/shop", "/admin/certificates", "/admin/backups", "/admin/storage", "/admin/bans", "/admin/settings", "/admin/audit"} {
 		if status, _ := dora.get(path); status != 403 {
 			t.Errorf("dora, %s: %d", path, status)

@@ -116,17 +116,15 @@ func (c *call) warnings(found findings) (all []warning) {
 	return all
 }
 
-// withOneAboutDNS leaves out the warnings about failed lookups if the resolver's own failure explains
-// them, and otherwise all but the first.
+// withOneAboutDNS leaves out the warnings about lookups while the resolver fails. Health lists them all.
 func (all findings) withOneAboutDNS() findings {
-	explained := slices.ContainsFunc(all, func(f finding) bool { return f.Texts.Advice.Key == "finding.resolver-advice" })
-	unanswered := warnsOf("finding.dns-silent", "finding.port25-untried")
+	if !slices.ContainsFunc(all, func(f finding) bool { return f.Texts.Advice.Key == "finding.resolver-advice" }) {
+		return all
+	}
 
+	needsDNS := warnsOf("finding.dns-silent", "finding.port25-untried", "finding.records-wrong")
 	return slices.DeleteFunc(all, func(f finding) bool {
-		follows := unanswered(f) || warnsOf("finding.unknown")(f) && f.Texts.Advice.Key == "finding.dnssec-advice"
-		repeats := follows && explained
-		explained = explained || follows
-		return repeats
+		return needsDNS(f) || f.Status == "warn" && strings.Contains(f.Texts.Found.String(), "lookup ") // a net.DNSError
 	})
 }
 

@@ -22,15 +22,16 @@ func TestOverviewLimitsItsWarnings(t *testing.T) {
 }
 
 func TestOverviewWarnsOnceOfAMissingResolver(t *testing.T) {
-	const lookup = `{"status":"warn","texts":{"found":{"key":"finding.dns-silent","args":["trouble %d"]}}}`
+	const lookups = `{"status":"warn","texts":{"found":{"key":"finding.dns-silent","args":["trouble 1"]}}},
+		{"status":"warn","texts":{"found":{"key":"finding.unknown","args":["lookup time.example: trouble 2"]}}}`
 	const resolver = `,{"status":"fail","texts":{"found":{"args":["trouble 0"]},"advice":{"key":"finding.resolver-advice"}}}`
 
-	for cause, want := range map[string]string{"": "trouble 1", resolver: "trouble 0"} {
+	for cause, want := range map[string]int{"": 2, resolver: 1} {
 		b := newBench(t).as("root@example.org")
-		b.answers["doctor.quick"] = fmt.Sprintf("["+lookup+","+lookup+"%s]", 1, 2, cause)
+		b.answers["doctor.quick"] = "[" + lookups + cause + "]"
 
-		if _, page := b.get("/admin"); strings.Count(page, "trouble ") != 1 || !strings.Contains(page, want) {
-			t.Errorf("want only %s:\n%s", want, page)
+		if _, page := b.get("/admin"); strings.Count(page, "trouble ") != want {
+			t.Errorf("want %d warnings:\n%s", want, page)
 		}
 	}
 }

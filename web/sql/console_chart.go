@@ -36,9 +36,9 @@ type chart struct {
 // series has the numbers of one column, or of one category in it. All series of a chart have one scale.
 type series struct {
 	Name   string
-	Colour int    // index into the style sheet's palette, from 1
-	Bars   []bar  // one for each row
-	Line   string // polyline points, within LineWidth by LineHeight
+	Colour int      // index into the style sheet's palette, from 1
+	Bars   []bar    // one for each row
+	Lines  []string // polyline points, within LineWidth by LineHeight
 	Dots   []dot
 	weight float64         // the sum of the absolute values
 	values map[int]float64 // by the index in the chart's Names
@@ -77,18 +77,21 @@ const (
 	maxDots    = 60
 )
 
-// LineWidth and LineHeight return the size of the coordinate space of a series' Line.
+// LineWidth and LineHeight return the size of the coordinate space of a series' Lines.
 func (c *chart) LineWidth() int  { return lineWidth }
 func (c *chart) LineHeight() int { return lineHeight }
+
+// fittingChart asks for a line over times, and for bars otherwise. A link that names no kind means bars.
+const fittingChart = "auto"
 
 // newChart draws a result as bars or as lines.
 func newChart(q *query, g *grid) *chart {
 	c := &chart{Kind: "bar", Cut: g.More, byKey: map[seriesKey]*series{}}
-	if q.Chart == "line" {
-		c.Kind = q.Chart
+	columns := chooseColumns(q, g)
+	if q.Chart == "line" || q.Chart == fittingChart && len(g.Rows) > 1 && (g.times(columns.x) != nil || g.hasYears(columns.x)) {
+		c.Kind = "line"
 	}
 
-	columns := chooseColumns(q, g)
 	rows := c.read(g, columns)
 	c.Nothing = len(rows) == 0
 	if c.Nothing {
@@ -230,22 +233,37 @@ func (c *chart) drawLines(x *axis) {
 	}
 }
 
-// drawLine connects the values of a series from left to right. height returns a value's vertical position.
+// drawLine connects the values of a series from left to right, except across gaps. height returns a value's
+// vertical position.
 func (c *chart) drawLine(s *series, x *axis, height func(float64) float64) {
 	leftToRight := func(a, b int) int { return cmp.Or(cmp.Compare(x.places[a], x.places[b]), a-b) }
 
-	var points []string
+	var run []dot
+	var last float64
 	for _, i := range slices.SortedFunc(maps.Keys(s.values), leftToRight) {
 		if math.IsNaN(x.places[i]) {
 			c.Cut = true
 			continue
 		}
 
-		point := dot{x.percent(x.places[i]), height(s.values[i]), c.Names[i], formatShort(s.values[i])}
-		points = append(points, fmt.Sprintf("%.1f,%.1f", point.X*lineWidth/100, point.Y))
-		if len(s.values) <= maxDots {
-			s.Dots = append(s.Dots, point)
+		if run != nil && x.step > 0 && x.places[i]-last > 1.5*x.step { // months differ in length
+			s.connect(run)
+			run = nil
 		}
+		run = append(run, dot{x.percent(x.places[i]), height(s.values[i]), c.Names[i], formatShort(s.values[i])})
+		last = x.places[i]
 	}
-	s.Line = strings.Join(points, " ")
+	s.connect(run)
+}
+
+func (s *series) connect(run []dot) {
+	if len(s.values) <= maxDots || len(run) == 1 {
+		s.Dots = append(s.Dots, run...)
+	}
+
+	var points []string
+	for _, point := range run {
+		points = append(points, fmt.Sprintf("%.1f,%.1f", point.X*lineWidth/100, point.Y))
+	}
+	s.Lines = append(s.Lines, strings.Join(points, " "))
 }

@@ -23,6 +23,7 @@ type axis struct {
 	places    []float64 // for each of the chart's names; NaN for NULL
 	low, high float64
 	labels    []label
+	step      float64 // between neighbours, if the rows stand for periods; else 0
 }
 
 func newAxis(places []float64) *axis {
@@ -155,6 +156,7 @@ var timeUnits = []struct {
 // timeAxis places rows by their times in Unix milliseconds, and labels round ones. layout is that of the data.
 func timeAxis(places []float64, layout string) *axis {
 	a := newAxis(places)
+	a.step = periodOf(places)
 	from := time.UnixMilli(int64(a.low)).UTC()
 	to := time.UnixMilli(int64(a.high)).UTC()
 
@@ -175,6 +177,20 @@ func timeAxis(places []float64, layout string) *axis {
 		}
 	}
 	return a
+}
+
+// periodOf returns the least distance between times, or 0 unless all are full hours.
+func periodOf(places []float64) (least float64) {
+	known := slices.Compact(slices.DeleteFunc(slices.Sorted(slices.Values(places)), math.IsNaN))
+	for i, place := range known {
+		if int64(place)%time.Hour.Milliseconds() != 0 {
+			return 0
+		}
+		if i > 0 && (least == 0 || place-known[i-1] < least) {
+			least = place - known[i-1]
+		}
+	}
+	return least
 }
 
 // roundTimes returns the multiples of a length, or of some months, within a period. It stops above maxAxisLabels.

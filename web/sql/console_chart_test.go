@@ -36,7 +36,7 @@ func TestLinesOfExtremeValues(t *testing.T) {
 		for _, v := range values {
 			rows = append(rows, []any{v, v})
 		}
-		if line := chartOf("line", rows...).Series[0].Line; strings.ContainsAny(line, "NI") {
+		if line := chartOf("line", rows...).Series[0].Lines[0]; strings.ContainsAny(line, "NI") {
 			t.Errorf("%v: got the points %s, want finite ones", values, line)
 		}
 	}
@@ -73,6 +73,12 @@ func TestAxesHaveTheScaleOfTheirValues(t *testing.T) {
 		}
 		wantPrinted(t, fmt.Sprint("labels of ", test.x), labels, test.labels)
 	}
+}
+
+func TestTimesOpenAsALineWithGaps(t *testing.T) {
+	c := chartOf(fittingChart, []any{"2026-01", 1.0}, []any{"2026-02", 1.0}, []any{"2026-03", 1.0}, []any{"2026-05", 1.0})
+	wantPrinted(t, "kind and lines", []any{c.Kind, len(c.Series[0].Lines)}, "[line 2]")
+	wantPrinted(t, "kind for names", chartOf(fittingChart, []any{"a", 1.0}, []any{"b", 2.0}).Kind, "bar")
 }
 
 func TestEachCategoryIsASeries(t *testing.T) {

@@ -145,7 +145,7 @@ func (e *execution) condition(f filter, values parameters) string {
 	column, declared := e.operand(f.Column)
 	operator, operand := f.split()
 	if operator == "" {
-		return e.contains(column, declared, operand, values)
+		return e.shows(column, declared, operand, values)
 	}
 
 	isTime := strings.HasPrefix(declared, "timestamp") || strings.HasPrefix(declared, "date")

@@ -317,6 +317,10 @@ func (q query) As(format string) string {
 
 // Seen returns the URL of q in another view.
 func (q query) Seen(view string) string {
+	if view == "chart" && q.View != view && q.Chart == "bar" && q.X == "" {
+		q.Chart = fittingChart
+	}
+
 	q.View = view
 	return q.url()
 }

@@ -120,8 +120,8 @@ func (e *execution) nameKeys(ctx context.Context, g *grid, at int, c *column) {
 
 // names returns the captions of the rows that keys refer to, indexed by the key as text.
 func (e *execution) names(ctx context.Context, c *column, keys []storage.SQLValue) map[string]string {
-	to := e.schema.named(c.ToTable)
-	if c.ToColumn == "" || to == nil || to.caption() == nil || strings.EqualFold(to.caption().Name, c.ToColumn) {
+	to := e.captioned(c)
+	if to == nil {
 		return nil
 	}
 

@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"trivet/internal/base/textutil"
 	"trivet/storage"
@@ -49,13 +49,20 @@ type columnHeader struct {
 	Right   bool   // right-aligned
 	Sorted  string // ascending, descending or none, as aria-sort has it
 	Faceted bool
+	Of      *column // in the statement's only table; may be nil
 }
+
+var shortTypes = strings.NewReplacer(" without time zone", "", " with time zone", "tz", "character varying", "varchar")
+
+// ShortType returns the type's usual abbreviation.
+func (h columnHeader) ShortType() string { return shortTypes.Replace(h.Type) }
 
 // cell is a value of a result.
 type cell struct {
 	Text  string
 	More  string // the whole of a text that Text shows as one short line
 	Cut   bool   // even More is truncated
+	Time  string // Text to the second, if that is a time
 	Null  bool
 	File  string // download URL of a BLOB
 	Right bool
@@ -130,9 +137,7 @@ func (e *execution) grid(s *pageSink) *grid {
 	if len(s.rows) > 0 {
 		g.First = e.Page*PageRows + 1
 	}
-	if e.schema != nil {
-		g.from = cmp.Or(e.source(), e.schema.table(e.firstSQL))
-	}
+	g.from = e.onlyTable()
 
 	for i, label := range labels(s.columns) {
 		c := s.columns[i]
@@ -142,6 +147,9 @@ func (e *execution) grid(s *pageSink) *grid {
 			if e.Down {
 				h.Sorted = "descending"
 			}
+		}
+		if g.from != nil {
+			h.Of = g.from.column(c.Name)
 		}
 		h.Right = h.Numbers
 		g.Columns = append(g.Columns, h)
@@ -154,6 +162,9 @@ func (e *execution) grid(s *pageSink) *grid {
 			if _, blob := v.([]byte); blob {
 				cells[i].File = e.Cell(v, i)
 			}
+			if strings.HasPrefix(g.Columns[i].Type, "timestamp") && (e.postgreSQL || s.columns[i].PostgreSQL) {
+				cells[i].Time = readableTime(text(v))
+			}
 			cells[i].Right = g.Columns[i].Numbers
 			cells[i].Link = e.link(g, row, i)
 		}
@@ -165,6 +176,15 @@ func (e *execution) grid(s *pageSink) *grid {
 		g.Total = int64(e.Page*PageRows + len(s.rows))
 	}
 	return g
+}
+
+// readableTime returns a time without its fraction and its zone, which the page names, or else "".
+func readableTime(text string) string {
+	t, err := parseTime(text)
+	if err != nil {
+		return ""
+	}
+	return t.Format(time.DateTime)
 }
 
 // numbers reports whether a column has numbers, and nothing else but NULL.

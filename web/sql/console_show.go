@@ -51,6 +51,7 @@ type page struct {
 	MayWrite   bool
 	Change     *change
 	Changed    string // rows that were changed, after a commit
+	Imported   string // rows, after an import
 	Problem    *storage.SQLError
 	Mark       *mark  // of Problem; nil if its place is unknown
 	Translated string // the URL of the statement in the dialect that accepts it, or empty
@@ -78,6 +79,9 @@ func (p page) PostgreSQL() bool { return p.postgreSQL }
 
 // Shape returns the requested kind of chart, also when none could be drawn.
 func (p page) Shape() string { return p.query.Chart }
+
+// Shows reports whether the result comes from a table alone.
+func (p page) Shows(t *table) bool { return p.Grid != nil && p.Grid.from == t }
 
 // Draft returns the text of a refused edit.
 func (p page) Draft() string { return p.editing.draft.Get("value") }
@@ -147,6 +151,7 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 	}
 
 	p.Changed = r.URL.Query().Get(keyChanged)
+	p.Imported = r.URL.Query().Get(keyImported)
 	p.editing = parseEditing(r.URL.Query())
 	return c.showResult(ctx, w, r, v, e, p)
 }
@@ -277,6 +282,12 @@ func (e *execution) describe(ctx context.Context, p *page) error {
 	var err error
 	if e.description, err = e.session.Describe(ctx, e.SQL); err != nil || e.description.Empty {
 		return e.locate(err, e.SQL, e.SQL)
+	}
+
+	if e.schema == nil && len(e.Has) > 0 { // a download is filtered by the captions of keys too
+		if e.schema, err = readSchema(ctx, e.session); err != nil {
+			return err
+		}
 	}
 
 	e.firstSQL = trimStatement(syntax.Read(e.lexicalDialect(), e.SQL[:len(e.SQL)-len(e.description.Rest)]).Text)

@@ -13,7 +13,30 @@ const pageRows = 20;
  */
 function contentOf(cell) {
   if (cell.querySelector(".null")) return "";
-  return (cell.querySelector("pre, small") ?? cell).textContent ?? "";
+  const whole = cell.querySelector("pre, small") ?? cell;
+  return cell.querySelector("time")?.title ?? whole.textContent ?? "";
+}
+
+/**
+ * indented lays out JSON, and leaves other text alone. Numbers keep all their digits.
+ * @param {string} text
+ */
+function indented(text) {
+  try {
+    if (typeof JSON.parse(text) !== "object") return text;
+  } catch {
+    return text;
+  }
+
+  let depth = 0;
+  const newLine = () => `\n${"  ".repeat(Math.min(depth, 20))}`;
+  return text.replace(/"(?:[^"\\]|\\.)*"|\{\}|\[\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === "{" || token === "[") depth++;
+    if (token === "}" || token === "]") depth--;
+    if (/^[{[,]$/.test(token)) return token + newLine();
+    if (/^[}\]]$/.test(token)) return newLine() + token;
+    return token === ":" ? ": " : token.trim();
+  });
 }
 
 /**
@@ -21,7 +44,7 @@ function contentOf(cell) {
  * @param {Element} cell
  */
 function fieldOf(cell) {
-  let text = contentOf(cell);
+  let text = cell.querySelector("time")?.textContent ?? contentOf(cell); // spreadsheets read no zones
   if (/^\s*[=+\-@]/.test(text) && !/^-[\d.]+(e[+-]?\d+)?$/.test(text)) text = `'${text}`;
   return /["\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
@@ -113,9 +136,10 @@ class Grid {
     if (!position || e.buttons !== 1) return;
     if (e.type === "mouseover" && !this.body.matches(":focus-within:not(:has(.editor))")) return;
 
-    e.preventDefault();
-    getSelection()?.removeAllRanges();
+    const onControl = /** @type {Element} */ (e.target).closest("a, .cell, summary");
+    if (extend || onControl) e.preventDefault();
     this.select(position, extend);
+    if (onControl || this.range.flat().length > 1) getSelection()?.removeAllRanges();
   }
 
   /** @param {MouseEvent} e */
@@ -145,6 +169,7 @@ class Grid {
     else if (e.key === "Escape") this.hideValue();
     else return;
 
+    getSelection()?.removeAllRanges();
     e.preventDefault();
   }
 
@@ -174,7 +199,7 @@ class Grid {
     const heading = this.element.querySelectorAll("th > :first-child")[this.cursor.column];
     const [title, value] = this.panel.querySelectorAll("h2, pre");
     title.textContent = heading.textContent;
-    value.textContent = contentOf(this.cell) || this.cell.textContent;
+    value.textContent = indented(contentOf(this.cell)) || this.cell.textContent;
     this.panel.hidden = false;
   }
 
@@ -186,6 +211,8 @@ class Grid {
   /** @param {ClipboardEvent} e */
   copy(e) {
     if (!this.cell.matches(":focus-within") || this.cell.querySelector(".editor")) return;
+    const count = this.range.flat().length;
+    if (count === 1 && getSelection()?.toString() && !this.cell.querySelector("pre")) return;
     e.preventDefault();
 
     const rows = this.range.map((row) => row.filter((cell) => !cell.matches(".message")));
@@ -194,9 +221,19 @@ class Grid {
       return;
     }
 
-    const lines = rows.map((row) => row.map(fieldOf).join("\t"));
+    if (count === 1) {
+      e.clipboardData?.setData("text/plain", contentOf(this.cell));
+      say(document.documentElement.dataset.copied);
+      return;
+    }
+
+    const isAll = count === this.cells.flat().length;
+    const header = isAll ? [[...this.element.querySelectorAll(".head > span")]] : [];
+    const lines = [...header, ...rows].map((row) => row.map(fieldOf).join("\t"));
     e.clipboardData?.setData("text/plain", lines.join("\n"));
-    say(document.documentElement.dataset.copied);
+
+    const { rows: copied = "", page } = this.element.dataset;
+    say(`${copied.replace("%s", `${rows.length}`)} ${isAll ? page : ""}`);
   }
 }
 

@@ -28,7 +28,8 @@ function preview(reading) {
 
 /** Has the server read the file again, with a column's other values. @param {HTMLSelectElement} values */
 function previewAgain({ form, value, dataset }) {
-  if (value && value !== dataset.previewed) form?.requestSubmit(form.querySelector("[name=preview]"));
+  if (value && value !== dataset.previewed)
+    form?.requestSubmit(form.querySelector("[name=preview]"));
 }
 
 addEventListener("change", ({ target }) => {

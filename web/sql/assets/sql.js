@@ -6,6 +6,7 @@ import { Drafts } from "asset:sql-drafts.js";
 import { historyMenu, remember } from "asset:sql-history.js";
 import { statementAt, statementsOf, tokenize } from "asset:sql-lexer.js";
 import { Offers } from "asset:sql-offers.js";
+import { Undo } from "asset:sql-undo.js";
 
 /** @typedef {import("./sql-lexer.js").Token} Token */
 
@@ -36,6 +37,7 @@ class Editor {
     this.restore();
     this.paint();
     this.listen();
+    new Undo(this.field, () => this.drafts.current.id);
     new Offers(this.field, this.paper, () => this.dialect);
   }
 
