@@ -2,8 +2,8 @@ package mail
 
 import (
 	"cmp"
-	"strconv"
 
+	"trivet/internal/mail/readable"
 	"trivet/storage/message"
 )
 
@@ -23,82 +23,15 @@ func planBody(root *message.Part) bodyPlan { return planEnclosed(root, "") }
 
 // planEnclosed plans a message that is the part of another one with a number.
 func planEnclosed(root *message.Part, at string) bodyPlan {
-	var b bodyPlan
-	if root.Multipart() {
-		b.walk(root, at)
-	} else {
-		b.leaf(numberedPart{root, childNumber(at, 0)})
-	}
-	return b
-}
-
-func (b *bodyPlan) walk(p *message.Part, at string) {
-	if len(p.Children) == 1 && p.Children[0].End() == p.Children[0].HeaderOffset {
-		// Earlier releases stored an empty part for a body without the boundary that it names.
-		text := *p.Children[0]
-		text.BodyOffset, text.BodySize = p.BodyOffset, p.BodySize
-		b.leaf(numberedPart{&text, childNumber(at, 0)})
-		return
-	}
-	if p.Subtype == "alternative" {
-		b.alternative(p, at)
-		return
-	}
-	for i, child := range p.Children {
-		b.part(child, childNumber(at, i))
-	}
-}
-
-func (b *bodyPlan) part(p *message.Part, at string) {
-	if p.Multipart() {
-		b.walk(p, at)
-		return
-	}
-	b.leaf(numberedPart{p, at})
-}
-
-// childNumber returns the number of a part's child with an index from 0.
-func childNumber(at string, i int) string {
-	if at != "" {
-		at += "."
-	}
-	return at + strconv.Itoa(i+1)
-}
-
-// alternative takes the text of the last alternative that has one (RFC 2046 section 5.1.4). It takes
-// the files of all, because an invitation is an alternative, and a photo may be in any of them.
-func (b *bodyPlan) alternative(p *message.Part, at string) {
-	var texts []numberedPart
-	for i, child := range p.Children {
-		if i > 0 && child.Type == "text" && !isText(child) && child.Subtype != "calendar" {
-			continue // the same text in a format that cannot be shown
+	numbered := func(parts []readable.Part) (all []numberedPart) {
+		for _, p := range parts {
+			all = append(all, numberedPart{p.Part, p.Number})
 		}
-		var form bodyPlan
-		form.part(child, childNumber(at, i))
-		if len(form.texts) > 0 {
-			texts = form.texts
-		}
-		b.files, b.inline = append(b.files, form.files...), append(b.inline, form.inline...)
+		return all
 	}
-	b.texts = append(b.texts, texts...)
-}
 
-func (b *bodyPlan) leaf(n numberedPart) {
-	p := n.part
-	switch {
-	case isText(p):
-		b.texts = append(b.texts, n)
-	case p.ID != "" && p.IsPicture() && p.Disposition != "attachment":
-		b.inline = append(b.inline, n)
-	default:
-		b.files = append(b.files, n)
-	}
-}
-
-// isText reports whether a part is shown as the text of the message.
-func isText(p *message.Part) bool {
-	return p.Type == "text" && (p.Subtype == "plain" || p.Subtype == "html") &&
-		p.Disposition != "attachment"
+	plan := readable.NewPlan(root, at)
+	return bodyPlan{numbered(plan.Texts), numbered(plan.Files), numbered(plan.Inline)}
 }
 
 // decodedSize estimates the size of a part without its transfer encoding.

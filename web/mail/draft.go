@@ -12,6 +12,7 @@ import (
 	"trivet/format/recipient"
 	service "trivet/internal/mail"
 	"trivet/internal/mail/compose"
+	"trivet/internal/mail/readable"
 	"trivet/storage"
 	"trivet/storage/message"
 	"trivet/web"
@@ -141,7 +142,7 @@ func (d *draft) save(ctx context.Context, u *service.User, date time.Time) error
 	}
 	d.stored = ref
 	for i := range d.Files {
-		d.Files[i].At = childNumber("", i+1) // the body is the first part
+		d.Files[i].At = readable.ChildNumber("", i+1) // the body is the first part
 	}
 	return nil
 }

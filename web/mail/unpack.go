@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"trivet/format/mailbody"
+	"trivet/internal/mail/readable"
 	"trivet/storage"
 	"trivet/storage/message"
 )
@@ -69,7 +70,7 @@ func attachmentsOf(body *storage.Body, n numberedPart, path string) ([]attachmen
 	path += "/part/" + n.at
 	u, err := unpack(body, n.part)
 	all := u.attachments(path)
-	if u.whole || isText(n.part) {
+	if u.whole || readable.IsText(n.part) {
 		return all, err
 	}
 	f := file{Name: fileName(partFileName(n.part, n.at)), Size: decodedSize(n.part), Path: path,
