@@ -21,7 +21,7 @@ help:
 	@$(describe) Makefile
 
 run: build ## build it and run a throw-away appliance with sample mail
-	bin/trivet demo
+	bin/trivet demo --firm
 
 build: ## build bin/trivet
 	@$(MORE_MEMORY) packaging/build $(GO) -ldflags '$(LDFLAGS)' -o bin/trivet ./cmd/trivet

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -44,6 +45,7 @@ func (c nodeCommands) demoCommand() *cobra.Command {
 		0, 0, nil)
 	load := settingFlags(cmd, demoSettings(), config.KeyNode)
 	nodes := cmd.Flags().Int("nodes", 1, "number of nodes, each in its own process")
+	withFirm := cmd.Flags().Bool("firm", false, "add a small firm's year of mail and orders, with a dashboard")
 	cmd.Long += "\nWithout --data, the demo uses a temporary directory, and not the default one."
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -53,6 +55,9 @@ func (c nodeCommands) demoCommand() *cobra.Command {
 		}
 		if *nodes < 1 || *nodes > maxDemoNodes {
 			return cli.UsageOf(cmd, fmt.Errorf("--nodes must be from 1 to %d", maxDemoNodes))
+		}
+		if *withFirm && *nodes > 1 {
+			return cli.UsageOf(cmd, errors.New("--firm needs a single node; leave out --nodes"))
 		}
 
 		keep := cmd.Flags().Changed("data")
@@ -68,7 +73,7 @@ func (c nodeCommands) demoCommand() *cobra.Command {
 		if *nodes > 1 {
 			return c.demoCluster(cmd.Context(), s, keep, *nodes)
 		}
-		return c.demo(cmd.Context(), s, keep, !cmd.Flags().Changed(config.KeyListen))
+		return c.demo(cmd.Context(), s, keep, !cmd.Flags().Changed(config.KeyListen), *withFirm)
 	}
 	return cmd
 }
@@ -93,6 +98,8 @@ type demoInfo struct {
 	PID   int         `json:"pid"`
 	Try   []string    `json:"try"`             // commands to copy
 	Nodes []*demoNode `json:"nodes,omitempty"` // when there are several
+
+	hasFirm bool
 }
 
 func demoAccounts() []demoAccount {
@@ -104,7 +111,7 @@ func demoAccounts() []demoAccount {
 
 // demo sets up and serves a single node with sample data until ctx ends. fallback allows free ports in
 // place of busy ones. keep only tells the user whether the directory stays.
-func (c nodeCommands) demo(ctx context.Context, s config.Settings, keep, fallback bool) error {
+func (c nodeCommands) demo(ctx context.Context, s config.Settings, keep, fallback, withFirm bool) error {
 	accounts := demoAccounts()
 	if err := c.prepareDemo(ctx, &s, accounts[0]); err != nil {
 		return err
@@ -125,6 +132,14 @@ func (c nodeCommands) demo(ctx context.Context, s config.Settings, keep, fallbac
 			return err
 		}
 
+		if withFirm {
+			more, err := makeFirm(ctx, n.Store, accounts[0].Address)
+			if err != nil {
+				return fmt.Errorf("add the firm: %w", err)
+			}
+			messages += more
+		}
+
 		trust, err := n.SaveSelfSigned(ctx)
 		if err != nil {
 			return err
@@ -139,6 +154,7 @@ func (c nodeCommands) demo(ctx context.Context, s config.Settings, keep, fallbac
 			Kept:     keep,
 			Trust:    trust,
 			PID:      os.Getpid(),
+			hasFirm:  withFirm,
 		}
 
 		d.Try = d.commands(c.Dir)
@@ -271,6 +287,9 @@ func (d demoInfo) printAccess(w io.Writer) {
 		fmt.Fprintf(w,
 			"\nOpen http://%s/ and log in: mail, databases, administration (as ann).\n",
 			address)
+		if d.hasFirm {
+			fmt.Fprintf(w, "The dashboard of Ann's firm is at http://%s/sql/%s/dashboard.\n", address, firmDatabase)
+		}
 	}
 }
 
