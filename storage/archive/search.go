@@ -23,7 +23,7 @@ import (
 // Query chooses archived messages of a domain.
 type Query struct {
 	Domain       string
-	Text         string // words that must all occur in header, text or documents
+	Text         string // words that must all occur in header, text, documents or recipients
 	Account      string // the account that held the message
 	Since, Until string // days of the Date field, as 2026-01-31, both included
 	After        int64  // [Found.Next] of the page before
@@ -71,16 +71,21 @@ func (s *Store) Search(ctx context.Context, auditor int64, q Query) (Found, erro
 		return found, err
 	}
 	words := filter.Compile(allWords(q.Text))
-	ids, err := s.candidates(ctx, domain, q, words)
+	all, err := s.candidates(ctx, domain, q, words)
 	if err != nil {
 		return found, engine.ReadError("search the archive", err)
 	}
-	for i, id := range ids {
+	for i, c := range all {
 		if i == maxRead || len(found.Messages) == Page {
-			found.Next = ids[i-1]
+			found.Next = all[i-1].id
 			break
 		}
-		matching, err := s.match(ctx, domain, id, words)
+
+		missing := words
+		if c.rest != nil {
+			missing = filter.Compile(allWords(*c.rest))
+		}
+		matching, err := s.match(ctx, domain, c.id, missing)
 		if err != nil {
 			return found, engine.ReadError("search the archive", err)
 		}
@@ -89,10 +94,27 @@ func (s *Store) Search(ctx context.Context, auditor int64, q Query) (Found, erro
 	return found, nil
 }
 
+// candidate is a message that may match a search.
+type candidate struct {
+	id   int64
+	rest *string // the words that its envelope's recipients lack; nil if they have none of the words
+}
+
+// newCandidate looks for words among the recipients, because the message itself does not name those of Bcc.
+func newCandidate(id int64, recipients, text string) candidate {
+	recipients = strings.ToLower(recipients)
+	words := strings.Fields(text)
+	rest := slices.DeleteFunc(words, func(word string) bool { return strings.Contains(recipients, strings.ToLower(word)) })
+	if len(rest) == len(words) {
+		return candidate{id: id}
+	}
+	return candidate{id, new(strings.Join(rest, " "))}
+}
+
 // candidates returns the next messages that neither their metadata nor the search index excludes.
 func (s *Store) candidates(
 	ctx context.Context, domain int64, q Query, words *filter.Matcher,
-) (ids []int64, err error) {
+) (all []candidate, err error) {
 	since, sinceErr := time.Parse(time.DateOnly, cmp.Or(q.Since, "0001-01-01"))
 	until, untilErr := time.Parse(time.DateOnly, cmp.Or(q.Until, "9999-12-31"))
 	if sinceErr != nil || untilErr != nil {
@@ -109,21 +131,21 @@ func (s *Store) candidates(
 		return nil, err
 	}
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT DISTINCT a.message_id FROM archived a
+		return c.Rows(`SELECT a.message_id, group_concat(a.recipients, ' ') FROM archived a
 			JOIN message m ON m.id = a.message_id WHERE a.domain_id = ?1 AND a.message_id < ?2
 			AND (?3 IN ('', a.address)
 			OR a.account_id = (SELECT id FROM account WHERE address = ?3))
-			AND ifnull(m.sent, a.at / 1000) BETWEEN ?4 AND ?5 ORDER BY 1 DESC`,
+			AND ifnull(m.sent, a.at / 1000) BETWEEN ?4 AND ?5 GROUP BY 1 ORDER BY 1 DESC`,
 			func(st *sqlite.Stmt) bool {
-				id := st.ColumnInt64(0)
-				if _, has := slices.BinarySearch(indexed, id); has || id > mark {
-					ids = append(ids, id)
+				m := newCandidate(st.ColumnInt64(0), st.ColumnText(1), q.Text)
+				if _, has := slices.BinarySearch(indexed, m.id); has || m.id > mark || m.rest != nil {
+					all = append(all, m)
 				}
-				return len(ids) <= maxRead
+				return len(all) <= maxRead
 			}, domain, cmp.Or(q.After, math.MaxInt64), q.Account, since.Unix(),
 			until.AddDate(0, 0, 1).Unix()-1)
 	})
-	return ids, err
+	return all, err
 }
 
 // allWords returns the filter for messages that have each word of a text somewhere.
