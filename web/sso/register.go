@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 
 	"trivet/internal/auth/oauth"
 )
@@ -29,6 +30,7 @@ func (p *pages) register(r *http.Request) (any, error) {
 
 	var self oauth.Registration
 	malformed := json.NewDecoder(r.Body).Decode(&self) != nil
+	self.Redirects = usableRedirects(self.Redirects)
 	assistant := assistants && registersAssistant(self, open)
 	switch {
 	case !open && !assistant:
@@ -50,4 +52,14 @@ func (p *pages) register(r *http.Request) (any, error) {
 		return nil, refusal(invalid, err.Error())
 	}
 	return registered{self, id, "none", grantTypes, []string{"code"}}, nil
+}
+
+// usableRedirects drops the URIs that no client may have, unless none would be left. The response tells the
+// client which were registered (RFC 7591 section 3.2.1).
+func usableRedirects(all []string) []string {
+	usable := slices.DeleteFunc(slices.Clone(all), func(uri string) bool { return !oauth.Native(uri) && oauth.HostOfRedirect(uri) == "" })
+	if len(usable) == 0 {
+		return all
+	}
+	return usable
 }

@@ -6,6 +6,7 @@ import (
 	"html/template"
 	"net"
 	"net/http"
+	"time"
 
 	"trivet/internal/auth/oauth"
 	"trivet/internal/base/sidebar"
@@ -20,6 +21,9 @@ import (
 var files embed.FS
 
 const path = "/account/assistants"
+
+// reuseShown is how long the page explains a revocation that the user has not asked for.
+const reuseShown = 14 * 24 * time.Hour
 
 // listPage shows a user's assistants. Administrators also turn the feature on and off there.
 type listPage struct {
@@ -37,6 +41,8 @@ type listView struct {
 	Token      string // a new one, which is shown once
 	Problem    string
 	Revoked    bool
+	Reused     string // the program that was lately revoked for using a token twice
+	ReusedAt   time.Time
 }
 
 func (a assistants) mount(shell *web.Shell) error {
@@ -64,6 +70,14 @@ func (p listPage) render(w http.ResponseWriter, r *http.Request, v *web.Visit, d
 	all, err := assistant.List(ctx, p.Store, v.Account)
 	if err := cmp.Or(statusErr, formErr, err); err != nil {
 		return err
+	}
+
+	reuse, at, err := p.Store.LastChange(ctx, v.Account.ID, "oauth.device.reuse")
+	if err != nil {
+		return err
+	}
+	if p.Now().Sub(at) < reuseShown {
+		data.Reused, data.ReusedAt = reuse.Text, at
 	}
 
 	data.Endpoint = endpoint
