@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"trivet/internal/feature"
+	"trivet/internal/pgsql/mailview"
 	"trivet/node/config"
 	"trivet/node/transfer"
 	"trivet/raft"
@@ -16,7 +17,7 @@ import (
 
 // mountConsole mounts the SQL console.
 func (n *Node) mountConsole() error {
-	var queries []sql.NamedQuery
+	queries := map[string][]sql.NamedQuery{}
 	for _, q := range storage.MailQueries() {
 		named := sql.NamedQuery{
 			Name:   "sql.question-" + q.Name,
@@ -27,7 +28,10 @@ func (n *Node) mountConsole() error {
 		for _, p := range q.Parameters {
 			named.Params[p.Name] = p.Default
 		}
-		queries = append(queries, named)
+		queries[storage.MailDatabase] = append(queries[storage.MailDatabase], named)
+
+		named.SQL = q.PostgreSQL
+		queries[mailview.PostgreSQLDatabase] = append(queries[mailview.PostgreSQLDatabase], named)
 	}
 
 	files, err := transfer.NewConsoleFiles(n.Replica)
@@ -35,8 +39,7 @@ func (n *Node) mountConsole() error {
 		return err
 	}
 
-	console, err := sql.NewConsole(n.shell, consoleStore{n.Store, n}, files, n.freshness,
-		map[string][]sql.NamedQuery{storage.MailDatabase: queries})
+	console, err := sql.NewConsole(n.shell, consoleStore{n.Store, n}, files, n.freshness, queries)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ import (
 // postgresql database. It implements [storage.SQLSession].
 type local struct {
 	session  *session
+	auto     bool // the database has that dialect
 	opened   bool
 	warnings []string // of the running statement
 }
@@ -33,7 +34,7 @@ type local struct {
 // Translate wraps the session of a database with the dialect postgresql in one that takes
 // PostgreSQL's SQL, as a connection does. Its parameters may also be written as ? or :name. Its
 // results have int64, float64, bool, []byte, or else PostgreSQL's text, with times as in ISO 8601.
-// The server must not be trusted.
+// With user.Translated, it wraps the session of an auto database. The server must not be trusted.
 func (srv *Server) Translate(raw storage.SQLSession, user storage.SQLUser, login, name string) storage.SQLSession {
 	srv.mu.Lock()
 	srv.lastPID++
@@ -42,10 +43,17 @@ func (srv *Server) Translate(raw storage.SQLSession, user storage.SQLUser, login
 		settings: map[string]string{}}
 	srv.mu.Unlock()
 
-	s.local = &local{session: s}
+	if user.TimeZone != "" {
+		s.settings["timezone"] = user.TimeZone
+	}
+
+	s.local = &local{session: s, auto: user.Translated}
 	s.attach(raw)
 	if user.Confined {
 		s.confine()
+	}
+	if user.Translated {
+		return autoSession{s.local}
 	}
 	return s.local
 }
@@ -86,7 +94,7 @@ func (l *local) Describe(ctx context.Context, sql string) (d storage.SQLDescript
 		d.Empty = err == nil
 	case stmt.isCommand():
 		d.Kind.ReadOnly = stmt.Verb == "SHOW"
-		d.Columns = localColumns(l.session.columns(stmt))
+		d.Columns = l.columns(l.session.columns(stmt))
 	default:
 		var t *translation
 		if t, d, err = l.session.executorFor(ctx).describe(stmt); err != nil {
@@ -94,7 +102,7 @@ func (l *local) Describe(ctx context.Context, sql string) (d storage.SQLDescript
 			break
 		}
 
-		d.Columns = localColumns(t.shapeOf(d.Columns))
+		d.Columns = l.columns(t.shapeOf(d.Columns))
 		d.Kind.ReadOnly = d.Kind.ReadOnly || t.System
 		if t.definition() != nil {
 			d.Kind.Needs = database.PrivilegeOwn
@@ -206,6 +214,10 @@ func (l *local) bind(
 	}
 
 	for i := range args {
+		if l.takesUnchanged(args[i], stmt.params[i]) {
+			continue
+		}
+
 		switch v := args[i].(type) {
 		case nil, []byte:
 		case float64:
@@ -355,10 +367,13 @@ type localRows struct {
 	count   int64
 }
 
-func localColumns(columns []bind.Column) (converted []storage.SQLColumn) {
+func (l *local) columns(columns []bind.Column) (converted []storage.SQLColumn) {
 	for _, c := range columns {
-		converted = append(converted,
-			storage.SQLColumn{Name: c.Name, Declared: c.Type.String(), PostgreSQL: true})
+		column := storage.SQLColumn{Name: c.Name, PostgreSQL: !l.showsStored(c.Type)}
+		if column.PostgreSQL || c.Type.Known() && !c.Type.Is(types.Any) {
+			column.Declared = c.Type.String()
+		}
+		converted = append(converted, column)
 	}
 	return converted
 }
@@ -366,7 +381,7 @@ func localColumns(columns []bind.Column) (converted []storage.SQLColumn) {
 func (r *localRows) begin(columns []bind.Column) error {
 	r.columns = columns
 	r.values = make([]storage.SQLValue, len(columns))
-	return r.to.Columns(localColumns(columns))
+	return r.to.Columns(r.session.local.columns(columns))
 }
 
 func (r *localRows) row(row []storage.SQLValue) error {
@@ -384,7 +399,7 @@ func (r *localRows) row(row []storage.SQLValue) error {
 // convert returns a stored value other than NULL in the form that [Server.Translate] promises.
 func (r *localRows) convert(v storage.SQLValue, t types.Type) storage.SQLValue {
 	switch {
-	case t.IsInteger():
+	case t.IsInteger(), r.session.local.showsStored(t), r.session.local.auto && !t.Holds(v):
 		return v
 	case t.Is(types.Bool):
 		return types.Int(v) != 0

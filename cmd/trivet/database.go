@@ -83,14 +83,14 @@ func (c databaseCommands) databaseCreateCommand() *cobra.Command {
 				"an older release; upgrade it, and run 'trivet database convert'", made.Name)
 		}
 
+		if !cmd.Flags().Changed("dialect") {
+			fmt.Fprintf(c.Err, "warning: without --dialect, the dialect is guessed for each table, and dates and amounts may go "+
+				"unchecked; choose one with 'trivet database convert%s %s --dialect postgresql' (or sqlite)\n", c.Dir.Flag(), made.Name)
+		}
+
 		return c.Print(made, func(w io.Writer) {
 			fmt.Fprintf(w, "database %s belongs to %s; open it with 'trivet sql%s -d %[1]s'\n",
 				made.Name, made.Owner, c.Dir.Flag())
-			if !cmd.Flags().Changed("dialect") {
-				fmt.Fprintf(w, "its dialect is guessed for each table; choose one with "+
-					"'trivet database convert%s %s --dialect postgresql' (or sqlite)\n",
-					c.Dir.Flag(), made.Name)
-			}
 		})
 	}
 	return cmd

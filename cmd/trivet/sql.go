@@ -15,6 +15,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
+	"trivet/internal/storage/question"
 	"trivet/node/config"
 	"trivet/node/manage"
 	"trivet/node/transfer"
@@ -48,7 +49,7 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 		"statements to run, instead of reading standard input; may be repeated")
 	flags.StringVar(&o.query, "query", "", "built-in query on mail; list: show them all")
 	flags.StringArrayVar(&o.set, "set", nil,
-		"with --query: PARAMETER=VALUE; may be given several times")
+		"with --query: PARAMETER=VALUE, or account=ADDRESS; may be given several times")
 	flags.BoolVar(&o.csv, "csv", false, "print CSV")
 	flags.StringVar(&o.spreadsheet, "spreadsheet", "",
 		"print CSV for the spreadsheets of a language, such as en or de")
@@ -68,6 +69,13 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 				return cli.UsageOf(cmd, err) // before any statement runs
 			}
 			o.csv = true
+		}
+
+		var err error
+		if o.query != "" { // built-in queries have one format
+			o.database = question.Database(o.database)
+		} else if o.database, o.dialect, err = question.Resolve(o.database, o.dialect); err != nil {
+			return cli.UsageOf(cmd, err)
 		}
 
 		switch {

@@ -32,7 +32,7 @@ func New(r *replica.Replica, out *outbound.Sender, submitter func() *submit.Serv
 	p.Webhooks = webhook.New(webhook.Config{Store: r.Store, Egress: r.Egress(), Now: r.Now, Notify: p.notifyOfHook,
 		Memory: r.Memory})
 	p.Schedules = &querymail.Service{Store: r.Store, Now: r.Now, Query: sql.RunSaved, Submitter: submitter,
-		Language: p.language, Notify: p.notifyOfSchedule}
+		Language: p.language, Notify: p.notifyOfSchedule, NotifyOfReadings: p.notifyOfReadings}
 	return p
 }
 

@@ -24,6 +24,11 @@ func (p *Part) notifyOfSchedule(ctx context.Context, s querymail.Schedule) error
 	return p.notify(ctx, s.Address, s.Due, t("schedule.notice", s.Name), s.Problem, "/sql/"+s.Database+"/schedules")
 }
 
+func (p *Part) notifyOfReadings(ctx context.Context, s querymail.Schedule) error {
+	t := p.language(ctx, s.Account).T
+	return p.notify(ctx, s.Address, 0, t("schedule.readings", s.Name), t("schedule.readings-about"), "/sql/"+s.Database)
+}
+
 // notify mails an account. A retry with the same arguments makes no second message.
 func (p *Part) notify(ctx context.Context, to string, occasion int64, subject, text, path string) error {
 	page, _ := p.replica.PageURL(path) // without pages there is no link

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"trivet/internal/feature/querymail"
+	"trivet/internal/storage/question"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -33,24 +34,26 @@ type queryName struct {
 
 type scheduleChange struct {
 	queryName
-	Cron   string   `json:"cron" help:"minute, hour, day, month and weekday, such as '0 7 * * MON'"`
-	Zone   string   `json:"zone" help:"time zone, such as Europe/Berlin; at first UTC"`
-	To     []string `json:"to" help:"recipient, in place of the account itself"`
-	SQL    string   `json:"sql" help:"save this query under the name first"`
-	IfRows *bool    `json:"if_rows" help:"send only a result that has rows"`
-	Paused *bool    `json:"paused" help:"pause the schedule; with =false, resume it"`
+	Cron    string   `json:"cron" help:"minute, hour, day, month and weekday, such as '0 7 * * MON'"`
+	Zone    string   `json:"zone" help:"time zone, such as Europe/Berlin; at first UTC"`
+	To      []string `json:"to" help:"recipient, in place of the account itself"`
+	SQL     string   `json:"sql" help:"save this query under the name first"`
+	Dialect string   `json:"dialect" help:"of the query: auto or sqlite, in mail also postgresql; at first that of 'trivet sql'"`
+	IfRows  *bool    `json:"if_rows" help:"send only a result that has rows"`
+	Paused  *bool    `json:"paused" help:"pause the schedule; with =false, resume it"`
 }
 
 // Schedule describes a scheduled query.
 type Schedule struct {
 	querymail.Schedule
-	Paused bool      `json:"paused"`
-	Next   time.Time `json:"next,omitzero"`
-	Last   time.Time `json:"last,omitzero"`
+	Paused  bool      `json:"paused"`
+	Next    time.Time `json:"next,omitzero"`
+	Last    time.Time `json:"last,omitzero"`
+	Warning string    `json:"warning,omitempty"` // about the query, when it is set
 }
 
 func describe(s querymail.Schedule) Schedule {
-	return Schedule{s, s.Due == 0, s.InZone(s.Due), s.InZone(s.Ran)}
+	return Schedule{Schedule: s, Paused: s.Due == 0, Next: s.InZone(s.Due), Last: s.InZone(s.Ran)}
 }
 
 // findSchedule returns a schedule. If only that is missing, the result still names it and its owner.
@@ -59,13 +62,18 @@ func (p *Part) findSchedule(ctx context.Context, in queryName) (querymail.Schedu
 	if err != nil {
 		return querymail.Schedule{}, err
 	}
-	key := querymail.Key{Account: account.ID, Database: in.Database, Name: strings.TrimSpace(in.Name)}
+	key := querymail.Key{Account: account.ID, Database: question.Database(in.Database), Name: strings.TrimSpace(in.Name)}
 	s, err := p.replica.Store.Schedules.Get(ctx, key)
 	s.Key, s.Address = key, account.Address
 	return s, err
 }
 
 func (p *Part) setSchedule(ctx context.Context, in scheduleChange) (Schedule, error) {
+	_, dialect, err := question.Resolve(in.Database, in.Dialect)
+	if err != nil {
+		return Schedule{}, err
+	}
+
 	s, err := p.findSchedule(ctx, in.queryName)
 	if err != nil && (s.Account == 0 || storage.KindOf(err) != storage.KindNotFound) {
 		return Schedule{}, err
@@ -81,10 +89,16 @@ func (p *Part) setSchedule(ctx context.Context, in scheduleChange) (Schedule, er
 	if in.To != nil {
 		s.To = in.To
 	}
-	if err = p.Schedules.Set(ctx, s, in.SQL, *cmp.Or(in.Paused, &paused)); err == nil {
-		s, err = p.findSchedule(ctx, in.queryName)
+
+	warning, err := p.Schedules.SetWithQuery(ctx, s, querymail.QueryChange{SQL: in.SQL, Dialect: dialect}, *cmp.Or(in.Paused, &paused))
+	if err != nil {
+		return Schedule{}, err
 	}
-	return describe(s), err
+
+	s, err = p.findSchedule(ctx, in.queryName)
+	out := describe(s)
+	out.Warning = warning
+	return out, err
 }
 
 func (p *Part) listSchedules(ctx context.Context, in selection) ([]Schedule, error) {

@@ -3,13 +3,12 @@ package upgrade
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"strings"
 
-	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/plpgsql"
 	"trivet/internal/pgsql/routine"
+	"trivet/internal/storage/question"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -169,10 +168,8 @@ func (t *trial) savedQuery(ctx context.Context, account int64, in, name string) 
 // compileQuery compiles the statements of a saved query with its owner's rights, up to the first
 // that changes the schema. No release runs one whose database is gone.
 func (t *trial) compileQuery(ctx context.Context, owner storage.Account, in string, q storage.TeamQuery) error {
-	view, _ := url.ParseQuery(q.View) // the console has encoded it
-	user := storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true, MailDialect: view.Get(mailview.DialectKey)}
-
-	session, err := t.store.OpenSQL(ctx, user, in, storage.ConsistencyLocal)
+	user := storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true}
+	session, err := question.Open(ctx, t.store, user, in, question.OfSaved(q), storage.ConsistencyLocal)
 	if storage.KindOf(err) == storage.KindNotFound {
 		return nil
 	}

@@ -58,7 +58,7 @@ func (s *Store) KeepsPrivilege(
 func (s *Store) cachedAccess(
 	ctx context.Context, asOf uint64, user SQLUser, name string,
 ) (accessResult, error) {
-	user.MailDialect = "" // a client chooses it freely, and must not fill the cache
+	user.MailDialect, user.TimeZone = "", "" // a client chooses them freely, and must not fill the cache
 	return memo.Get(&s.access, asOf, accessKey{user, name}, func() (accessResult, error) {
 		return s.sqlAccess(ctx, user, name)
 	})

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -86,38 +87,46 @@ func (s *Store) dialectOf(ctx context.Context, id int64, since uint64) (string, 
 }
 
 // Translator wraps the session of a database with the dialect postgresql in one that takes
-// PostgreSQL's SQL. login names the user in that SQL.
+// PostgreSQL's SQL. login names the user in that SQL. If user.Translated is set, the dialect is auto instead.
 type Translator func(session SQLSession, user SQLUser, login, database string) SQLSession
 
 // SetSQLTranslator makes [Store.OpenSQL] use t. Call it before any session is opened.
 func (s *Store) SetSQLTranslator(t Translator) { s.translator = t }
 
-// translated returns session, wrapped by the translator if its database needs that. If it fails, it
-// closes session.
-func translated(
-	ctx context.Context, s *Store, session SQLSession, user SQLUser, name string,
-) (SQLSession, error) {
-	if s.translator == nil || user.Untranslated {
+// inDialect wraps a session in the warnings and the translator that its user and its database need.
+func (s *Store) inDialect(ctx context.Context, session SQLSession, user SQLUser, name string) (SQLSession, error) {
+	mayTranslate := s.translator != nil && !user.Untranslated
+	if !mayTranslate && !user.Warnings {
 		return session, nil
 	}
+
+	found, declared, err := s.findDialect(ctx, user, name)
+	if err != nil {
+		return nil, err
+	}
+
+	if user.Warnings && declared != dialect.PostgreSQL {
+		session = warningSession{session, name == MailDatabase}
+	}
+
+	user.Translated = user.Translated && declared == dialect.Auto
+	if mayTranslate && (user.Translated || declared == dialect.PostgreSQL) {
+		session = s.translator(session, user, found.login, found.name)
+	}
+	return session, nil
+}
+
+// findDialect returns the dialect of a user's session, with the names of its login and its database.
+func (s *Store) findDialect(ctx context.Context, user SQLUser, name string) (found accessResult, declared string, err error) {
 	if name == MailDatabase {
-		return s.translatedViews(ctx, session, user)
+		found.name = name
+		found.login, err = s.mailLogin(ctx, user)
+		return found, cmp.Or(user.MailDialect, dialect.Auto), err
 	}
 
-	found, err := s.cachedAccess(ctx, s.catalogue.Load(), user, name)
-	if err != nil {
-		session.Close()
-		return nil, err
+	if found, err = s.cachedAccess(ctx, s.catalogue.Load(), user, name); err != nil {
+		return found, "", err
 	}
-
-	declared, err := s.dialectOf(ctx, found.id, s.engine.Machine().Applied())
-	if err != nil {
-		session.Close()
-		return nil, err
-	}
-	if declared != dialect.PostgreSQL {
-		return session, nil
-	}
-
-	return s.translator(session, user, found.login, found.name), nil
+	declared, err = s.dialectOf(ctx, found.id, s.engine.Machine().Applied())
+	return found, declared, err
 }

@@ -179,6 +179,13 @@ type SQLUser struct {
 	// MailDialect is the dialect of a session on the database mail: postgresql, sqlite, or "" for the
 	// default. Other databases ignore it.
 	MailDialect string
+	// Translated makes a session on an auto database, or on mail in its default dialect, read statements as a
+	// connection by PostgreSQL's protocol does.
+	Translated bool
+	// TimeZone is the initial time zone of a session that is translated; empty for UTC.
+	TimeZone string
+	// Warnings adds a warning to the outcome of a statement in which SQLite would misread a date.
+	Warnings bool
 }
 
 // OpenSQL opens a session on the named database. It fails with KindNotFound if the database does
@@ -194,7 +201,12 @@ func (s *Store) OpenSQL(
 	if s.observer != nil {
 		session = observedSession{session, s.observer}
 	}
-	return translated(ctx, s, session, user, name)
+
+	wrapped, err := s.inDialect(ctx, session, user, name)
+	if err != nil {
+		session.Close()
+	}
+	return wrapped, err
 }
 
 // openSQL is [Store.OpenSQL] without the wrappers for metrics and for PostgreSQL's dialect.

@@ -43,14 +43,16 @@ type viewer struct {
 
 func newViewer(s *Store, user SQLUser) *viewer {
 	return &viewer{store: s, seesAll: (user.Operator || user.Admin) && !user.Confined, id: user.AccountID, confined: user.Confined,
-		statement: statement{audited: map[string][]int64{}, scans: map[string]*repeatedScan{}}}
+		statement: statement{audited: map[string][]int64{}, scans: map[string]*repeatedScan{},
+			accounts: map[string]*accountMail{}}}
 }
 
 // statement holds a viewer's state for the running statement.
 type statement struct {
-	audited map[string][]int64       // the accounts whose data it has read, by operation
-	scans   map[string]*repeatedScan // by view and plan
-	bytes   int                      // of scans
+	audited  map[string][]int64       // the accounts whose data it has read, by operation
+	scans    map[string]*repeatedScan // by view and plan
+	accounts map[string]*accountMail  // by address
+	bytes    int                      // of scans and accounts
 
 	collections map[string][]collection.Collection // see listCollections; nil: not read yet
 }
@@ -59,6 +61,7 @@ func (v *viewer) endStatement() {
 	v.release(v.statement.bytes)
 	clear(v.statement.audited)
 	clear(v.statement.scans)
+	clear(v.statement.accounts)
 	v.statement.collections = nil
 }
 
@@ -310,7 +313,7 @@ func (t *viewTable) table(v *viewer) database.Table {
 		out.Columns = append(out.Columns, database.TableColumn{Name: c.name, Type: c.kind,
 			Key: max(c.key, 0), Argument: c.key == argument,
 			Sortable:   t == &viewMessage && c.name == sortedColumn,
-			Searchable: t == &viewMessage && searchedColumns[c.name] != 0})
+			Searchable: (t == &viewMessage || t == &viewEmail || t == &viewMyEmail) && searchedColumns[c.name] != 0})
 	}
 
 	out.Rows = func(ctx context.Context, q database.TableQuery) (database.TableRows, error) {
@@ -416,20 +419,24 @@ func (v *viewer) loadAddresses(ctx context.Context) error {
 	}
 
 	v.address = a.Address
-	v.aliases = nil
 	v.since = max(since, v.id)
+	v.aliases, err = v.aliasesOf(ctx, a.Address)
+	return err
+}
 
+// aliasesOf returns the aliases that lead only to an address.
+func (v *viewer) aliasesOf(ctx context.Context, address string) (aliases []string, err error) {
 	err = v.store.engine.Read(ctx, func(c *engine.Conn) error {
 		return c.Rows(`SELECT a.address FROM alias a JOIN alias_target t ON t.alias_id = a.id
 			WHERE t.target = ?
 			AND (SELECT count(*) FROM alias_target o WHERE o.alias_id = a.id) = 1
 			ORDER BY a.address LIMIT 1000`, func(st *sqlite.Stmt) bool {
-			v.aliases = append(v.aliases, st.ColumnText(0))
+			aliases = append(aliases, st.ColumnText(0))
 			return true
-		}, v.address)
+		}, address)
 	})
 
-	return engine.ReadError("open the views", err)
+	return aliases, engine.ReadError("open the views", err)
 }
 
 // access returns a function that rechecks the viewer's account whenever the directory changes.

@@ -301,27 +301,3 @@ func contactRows(_ collection.Collection, o collection.Object) (rows []viewRow) 
 	}
 	return rows
 }
-
-// The built-in calendar queries.
-var (
-	queryAgenda = MailQuery{"agenda", "What is on this week",
-		[]MailQueryParameter{{"days", "how many days ahead", "7"}},
-		`SELECT starts, ends, summary, location, calendar
-FROM occurrence(date('now'), date('now', CAST(:days AS INTEGER) || ' days'))
-WHERE status IS NOT 'cancelled' ORDER BY starts`}
-	queryUnmet = MailQuery{"unmet", "Whom have I not met for a long time",
-		[]MailQueryParameter{{"days", "how many days back", "730"}, paramLimit},
-		`SELECT a.address, max(a.name) AS name, max(o.starts) AS last, count(*) AS meetings
-FROM occurrence(date('now', -CAST(:days AS INTEGER) || ' days'), datetime('now')) o
-CROSS JOIN attendee a USING (account, calendar_id, uid, override)
-WHERE o.calendar_id IN (SELECT id FROM calendar WHERE NOT shared) AND a.address <> o.account
-AND a.answer <> 'declined' AND o.status IS NOT 'cancelled'
-GROUP BY a.address ORDER BY last LIMIT CAST(:limit AS INTEGER)`}
-	queryInvited = MailQuery{"invited", "Who has not answered my invitations",
-		[]MailQueryParameter{{"days", "how many days ahead", "90"}},
-		`SELECT min(o.starts) AS starts, o.summary, a.address, a.name
-FROM occurrence(datetime('now'), date('now', CAST(:days AS INTEGER) || ' days')) o
-CROSS JOIN attendee a USING (account, calendar_id, uid, override)
-WHERE o.organizer = o.account AND a.address <> o.account AND a.answer = 'needs-action'
-AND o.status IS NOT 'cancelled' GROUP BY o.uid, a.address ORDER BY 1, 3`}
-)

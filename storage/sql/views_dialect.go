@@ -24,21 +24,12 @@ func viewDefinitions(name string) ([]string, error) {
 		"choose postgresql or sqlite")
 }
 
-// translatedViews returns a session on the views, wrapped by the translator if its dialect needs that.
-func (s *Store) translatedViews(ctx context.Context, session SQLSession, user SQLUser) (SQLSession, error) {
-	if user.MailDialect != dialect.PostgreSQL {
-		return session, nil
+// mailLogin returns the name that a user has in the SQL of the database mail.
+func (s *Store) mailLogin(ctx context.Context, user SQLUser) (string, error) {
+	if user.Operator {
+		return MailDatabase, nil
 	}
 
-	login := MailDatabase
-	if !user.Operator {
-		account, err := s.directory.Account(ctx, user.AccountID)
-		if err != nil {
-			session.Close()
-			return nil, err
-		}
-		login = account.Address
-	}
-
-	return s.translator(session, user, login, MailDatabase), nil
+	account, err := s.directory.Account(ctx, user.AccountID)
+	return account.Address, err
 }

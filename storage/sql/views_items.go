@@ -10,6 +10,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/mail/filter"
+	"trivet/internal/mail/readable"
 	"trivet/internal/storage/summary"
 	"trivet/storage/database"
 	"trivet/storage/engine"
@@ -22,6 +23,7 @@ type viewedMailbox struct {
 	id, owner        int64
 	messages, unseen int64
 	name, account    string
+	use              mailbox.SpecialUse
 }
 
 // mailboxes lists the mailboxes that a query is about, without the empty ones.
@@ -44,11 +46,11 @@ func (v *viewer) mailboxes(ctx context.Context, q viewQuery) (found []viewedMail
 	from, args := v.readable()
 	v.work.overhead += readCost
 	err = v.store.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT m.id, a.id, m.messages, m.unseen, m.name, a.address FROM "+
+		return c.Rows("SELECT m.id, a.id, m.messages, m.unseen, m.name, a.address, m.special_use FROM "+
 			from+" JOIN account a ON a.id = m.account_id WHERE "+which+" ORDER BY m.id LIMIT ?2",
 			func(st *sqlite.Stmt) bool {
 				m := viewedMailbox{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2),
-					st.ColumnInt64(3), st.ColumnText(4), st.ColumnText(5)}
+					st.ColumnInt64(3), st.ColumnText(4), st.ColumnText(5), mailbox.SpecialUse(st.ColumnText(6))}
 				v.work.overhead++
 				if m.messages > 0 && (!oneName || m.name == name) &&
 					(!oneAddress || m.account == address) {
@@ -69,6 +71,10 @@ type viewedItem struct {
 	parsed *message.Envelope
 	from   *summary.Author
 	root   *message.Part
+
+	// See [accountMail.adopt].
+	of     *accountMail
+	others []messageCopy
 }
 
 // showsVerdict reports whether the viewer may see the spam verdict. It reveals the owner's habits, which
@@ -343,13 +349,15 @@ var viewAttachment = viewTable{name: "attachment", text: "Files in messages.",
 		viewColumn{"size", kindInteger, 0,
 			"encoded size in bytes; base64 adds a third to the file's size"},
 		viewColumn{"disposition", kindText, 0, "attachment or inline"},
-		viewColumn{"content_id", kindText, 0, "Content-ID, by which the message body refers to the file"}),
+		viewColumn{"content_id", kindText, 0, "Content-ID, by which the message body refers to the file"},
+		viewColumn{"readable", kindText, 0, "the text of a text file, message or office document; NULL for others, such as PDF"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		return v.items(ctx, q, nil, mailbox.FieldStructure, func(it *viewedItem) (rows []row, _ error) {
 			files, err := it.attachments()
 			for i, p := range files {
 				rows = append(rows, it.with(int64(i+1), orNull(message.DecodeHeader(p.Filename())),
-					p.Type+"/"+p.Subtype, p.BodySize, orNull(p.Disposition), orNull(p.ID)))
+					p.Type+"/"+p.Subtype, p.BodySize, orNull(p.Disposition), orNull(p.ID),
+					func() (SQLValue, error) { return it.fileText(p) }))
 			}
 			return rows, err
 		})
@@ -361,10 +369,12 @@ const MaxViewBody = 1 << 20
 var viewBody = viewTable{name: "body", text: "The text of messages.",
 	columns: append(slices.Clip(viewItemColumns),
 		viewColumn{"text", kindText, 0,
-			"readable text, without HTML tags; at most 1 MiB"}),
+			"the plain parts, or else the HTML without tags; prefer readable"},
+		viewColumn{"readable", kindText, 0,
+			"the text that the webmail shows, with the targets of links and notes on what is left out"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		return v.items(ctx, q, nil, mailbox.FieldStructure, func(it *viewedItem) ([]row, error) {
-			return []row{it.with(it.text)}, nil
+			return []row{it.with(it.text, it.readableText)}, nil
 		})
 	}}
 
@@ -375,6 +385,25 @@ func (it *viewedItem) text() (text SQLValue, _ error) {
 		return err
 	})
 	return text, err
+}
+
+// readableText returns the text that a reader sees, or NULL if the message has been deleted.
+func (it *viewedItem) readableText() (text SQLValue, _ error) {
+	err := it.withBody(func(body *engine.Body, root *message.Part) (err error) {
+		text, err = readable.Text(body, root)
+		return err
+	})
+	return text, err
+}
+
+// fileText returns the text of an attachment, or NULL if it has none.
+func (it *viewedItem) fileText(p *message.Part) (SQLValue, error) {
+	var text string
+	err := it.withBody(func(body *engine.Body, _ *message.Part) (err error) {
+		text, err = readable.FileText(body, p)
+		return err
+	})
+	return orNull(text), err
 }
 
 // bodyText returns the plain parts of a message, or its HTML when there are none.
@@ -408,7 +437,7 @@ func partText(body *engine.Body, p *message.Part, limit int) (string, error) {
 }
 
 var viewMailbox = viewTable{name: "mailbox",
-	text: "Mailboxes, including those shared with you.",
+	text: "The mailboxes that you may read.",
 	columns: []viewColumn{
 		{"id", kindInteger, 0.001, "stable identifier, unchanged by a rename"},
 		{"account", kindText, 0.1, "address of its owner"},

@@ -55,7 +55,7 @@ func MailViews() []MailView {
 
 // viewsOfMail returns the views implemented in Go.
 func viewsOfMail() []*viewTable {
-	return []*viewTable{&viewAccount, &viewMailbox, &viewMessage, &viewRecipient, &viewHeader,
+	return []*viewTable{&viewMyEmail, &viewEmail, &viewMe, &viewAccount, &viewMailbox, &viewMessage, &viewRecipient, &viewHeader,
 		&viewAttachment, &viewBody, &viewSearch, &viewSpamReason,
 		&viewDelivery, &viewEvent, &viewQueue, &viewLogin, &viewRefusal, &viewAudit, &viewSuppression,
 		&viewCorrection,

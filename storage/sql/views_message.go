@@ -10,7 +10,7 @@ import (
 )
 
 var viewMessage = viewTable{name: "message",
-	text: "Messages, with one row for each mailbox that holds a copy.", columns: allMessageColumns(),
+	text: "Messages, with one row for each mailbox that holds a copy.", columns: afterItemColumns(messageColumns),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		if q.Sorted {
 			return v.senders(ctx, q)
@@ -19,15 +19,8 @@ var viewMessage = viewTable{name: "message",
 			return v.rowsFromCounters(ctx, q)
 		}
 
-		var fields mailbox.Fields
-		for _, c := range messageColumns {
-			if q.needs(c.name) {
-				fields |= c.fields
-			}
-		}
-
 		one := make([]row, 1)
-		return v.items(ctx, q, q.textFilter(), fields, func(it *viewedItem) ([]row, error) {
+		return v.items(ctx, q, q.textFilter(), q.neededFields(messageColumns), func(it *viewedItem) ([]row, error) {
 			one[0] = messageRow{it}
 			return one, nil
 		})
@@ -50,9 +43,19 @@ type messageColumn struct {
 	value  func(*viewedItem) (SQLValue, error)
 }
 
-func allMessageColumns() []viewColumn {
+// neededFields returns the fields of an item from which a query's columns are computed.
+func (q viewQuery) neededFields(columns []messageColumn) (fields mailbox.Fields) {
+	for _, c := range columns {
+		if q.needs(c.name) {
+			fields |= c.fields
+		}
+	}
+	return fields
+}
+
+func afterItemColumns(columns []messageColumn) []viewColumn {
 	all := slices.Clone(viewItemColumns)
-	for _, c := range messageColumns {
+	for _, c := range columns {
 		all = append(all, c.viewColumn)
 	}
 	return all

@@ -22,6 +22,7 @@ type itemScan struct {
 	v      *viewer
 	fields mailbox.Fields
 	needs  *summary.Needs // nil: summaries do not suffice
+	enter  func() error   // if not nil, it is called for each box that has candidates
 
 	first, last int64 // UIDs
 	index       mailbox.SearchQuery
@@ -42,6 +43,17 @@ func (v *viewer) items(
 	rows func(*viewedItem) ([]row, error),
 ) (pages, error) {
 	s, err := v.newItemScan(ctx, q, f, fields)
+	return s.pages(rows), err
+}
+
+// each calls visit for each message of the scan.
+func (s *itemScan) each(ctx context.Context, visit func(*viewedItem) error) error {
+	_, err := s.pages(func(it *viewedItem) ([]row, error) { return nil, visit(it) })(ctx)
+	return err
+}
+
+// pages returns the rows that a function makes of each message of the scan.
+func (s *itemScan) pages(rows func(*viewedItem) ([]row, error)) pages {
 	var page []record
 	return func(ctx context.Context) ([]record, error) {
 		for page = page[:0]; len(page) == 0; {
@@ -60,8 +72,10 @@ func (v *viewer) items(
 			}
 		}
 		return page, nil
-	}, err
+	}
 }
+
+const receivedBetween = "internal_date BETWEEN ? AND ?"
 
 func (v *viewer) newItemScan(
 	ctx context.Context, q viewQuery, f filter.Filter, fields mailbox.Fields,
@@ -88,7 +102,7 @@ func (v *viewer) newItemScan(
 		s.where = "message_id = ?"
 		s.args = []any{id}
 	} else if low, high := q.times("received"); low.After(earliest) || high.Before(latest) {
-		s.where = "internal_date BETWEEN ? AND ?"
+		s.where = receivedBetween
 		s.args = []any{low.Unix(), high.Unix()}
 	}
 	return s, nil
@@ -136,6 +150,9 @@ func (s *itemScan) next(ctx context.Context) (items []viewedItem, err error) {
 			s.boxes = s.boxes[1:]
 			s.v.audit(readMail, s.box.owner, s.box.account)
 			s.ranges, err = s.candidates(ctx)
+			if err == nil && s.enter != nil && len(s.ranges) > 0 {
+				err = s.enter()
+			}
 		default:
 			return nil, nil
 		}

@@ -175,7 +175,7 @@ func TestViews(t *testing.T) {
 		{"views",
 			"SELECT group_concat(name, ' ') FROM (SELECT name FROM sqlite_schema ORDER BY name)",
 			"account attachment attendee audit body calendar calendar_event contact delivery " +
-				"event header help login mailbox message occurrence queue recipient refusal " +
+				"email event header help login mailbox me message my_email occurrence queue recipient refusal " +
 				"search spam_correction spam_reason suppression task thread", alice},
 	}
 

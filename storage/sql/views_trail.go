@@ -99,6 +99,15 @@ func (v *viewer) submitted(t *queue.TrailRow) bool {
 	return v.seesAll || v.address != "" && strings.HasSuffix(t.Via, " "+v.address)
 }
 
+// senderAccount returns the login that submitted a message, or NULL if there is none or the viewer may not know it.
+func (v *viewer) senderAccount(t *queue.TrailRow) any {
+	login := t.Via[strings.LastIndexByte(t.Via, ' ')+1:]
+	if !v.submitted(t) || !strings.Contains(login, "@") || strings.HasPrefix(t.Via, "form ") { // a form's path follows
+		return nil
+	}
+	return login
+}
+
 // recipients returns the recipients of a message that the viewer may know of: itself, and those
 // that it wrote to. Other recipients (Bcc) and the addresses behind an address are private.
 func (v *viewer) recipients(ctx context.Context, t *queue.TrailRow) (n queue.Named, err error) {
@@ -142,6 +151,7 @@ var viewDelivery = viewTable{name: "delivery", text: "Deliveries of messages " +
 		{"via", kindText, 0, "protocol, TLS, who logged in"},
 		{"verdict", kindText, 0, "result of the spam and sender checks"},
 		{"node", kindText, 0, "the node that accepted the message"},
+		{"sender_account", kindText, 0, "the account that sent it, also as an alias; NULL for other mail"},
 	},
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		events := q.needs("state", "reply", "finished")
@@ -152,7 +162,7 @@ var viewDelivery = viewTable{name: "delivery", text: "Deliveries of messages " +
 					row := viewRow{t.ID, timeValue(t.At), orNull(t.Sender), address, "in",
 						"delivered", nil,
 						timeValue(t.At), t.Size, orNull(t.Remote), orNull(t.Via), orNull(t.Verdict),
-						orNull(t.Node)}
+						orNull(t.Node), v.senderAccount(t)}
 					here := i < len(known.Delivered)
 					if !here {
 						row[4], row[5], row[7] = "out", "queued", nil

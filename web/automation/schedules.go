@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"trivet/internal/feature/querymail"
+	"trivet/internal/storage/question"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -46,7 +47,7 @@ func (*schedulesPage) Timing(cron string) timing {
 
 func (p *schedulesPage) load() (err error) {
 	ctx, a := p.http.Context(), p.visit.Account
-	p.Database = p.http.PathValue("database")
+	p.Database = question.Database(p.http.PathValue("database"))
 	if p.Queries, err = p.cfg.Store.SavedQueries(ctx, a.ID, p.Database); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"trivet/internal/base/csvfile"
+	"trivet/internal/pgsql/mailview"
 	"trivet/storage"
 	"trivet/storage/database"
 )
@@ -68,7 +69,7 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user caller) error 
 		}
 	}
 
-	if in.Dialect != "" && in.Database != storage.MailDatabase {
+	if in.Dialect != "" && in.Database != storage.MailDatabase && in.Database != mailview.PostgreSQLDatabase {
 		return &storage.SQLError{State: "22023", Message: "only the database mail has a choice of dialect", Hint: `leave out "dialect"`}
 	}
 

@@ -86,7 +86,7 @@ type NamedQuery struct {
 }
 
 // NewConsole mounts the console on a shell. queries holds the built-in queries, keyed by database
-// name.
+// name; those for mail in PostgreSQL's dialect have the key mail.postgresql.
 func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Freshness, queries map[string][]NamedQuery) (*Console, error) {
 	c := &Console{
 		shell:     shell,

@@ -95,7 +95,9 @@ func parseTime(text string) (t time.Time, err error) {
 			break
 		}
 	}
-	return t.UTC(), err
+
+	_, offset := t.Zone() // the axis shows the clock of the query's time zone
+	return t.UTC().Add(time.Duration(offset) * time.Second), err
 }
 
 // times returns the values of a column that has times, with zero for NULL, or else nil.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"trivet/internal/pgsql/mailview"
+	"trivet/storage"
 	"trivet/web"
 )
 
@@ -33,7 +34,7 @@ func (c *Console) connection(v *web.Visit, q query) *connection {
 
 	host, port := c.listener.SQLAddress()
 	options := url.Values{"sslmode": {"require"}}
-	if q.Dialect != "" && q.postgreSQL {
+	if q.Database == storage.MailDatabase && q.postgreSQL {
 		q.Database = mailview.PostgreSQLDatabase
 	}
 

@@ -1,27 +1,113 @@
 package sql
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"time"
 
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/storage/question"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/web"
 )
 
-// withDefaultDialect returns q in the dialect in which new queries of mail start, unless it names one.
-func (q query) withDefaultDialect() query {
-	if q.Database == storage.MailDatabase && q.Dialect == "" {
-		q.Dialect = dialect.PostgreSQL
+// asNew returns q with the dialect and the time zone in which a visitor's new queries start, unless it names them.
+func (q query) asNew(v *web.Visit) query {
+	if q.Database == storage.MailDatabase {
+		q.Dialect = cmp.Or(q.Dialect, dialect.PostgreSQL)
+	}
+	q.Dialect = cmp.Or(q.Dialect, dialect.Auto)
+	q.Zone = cmp.Or(q.Zone, browserZone(v))
+	return q
+}
+
+// browserZone returns the visitor's time zone, or "" if that is UTC or unknown.
+func browserZone(v *web.Visit) string {
+	if v.Zone == time.Local || v.Zone == time.UTC {
+		return ""
+	}
+	return v.Zone.String()
+}
+
+// in returns q without the choices that its database does not offer.
+func (q query) in(d databaseEntry) query {
+	if len(question.Dialects(d.Database)) == 1 {
+		q.Dialect = ""
+	}
+	if d.Dialect == dialect.SQLite {
+		q.Zone = ""
 	}
 	return q
 }
 
-// inOtherDialect returns a query of mail in the dialect that it does not have.
+// start returns the empty query from which further tabs begin. It has the visitor's choices, but not those of a
+// saved query or a released link.
+func (e *execution) start(v *web.Visit) query {
+	q := query{Database: e.Database}
+	if e.SavedAs == "" && !e.guessed {
+		q.Reading = e.Reading
+	}
+	return q.asNew(v)
+}
+
+var dialectTitles = map[string]string{dialect.PostgreSQL: "PostgreSQL", dialect.SQLite: "SQLite", dialect.Auto: "auto"}
+
+// DialectTitle names the dialect of the page's query.
+func (p page) DialectTitle() string {
+	if p.postgreSQL {
+		return dialectTitles[dialect.PostgreSQL]
+	}
+	return dialectTitles[cmp.Or(p.Dialect, dialect.SQLite)]
+}
+
+// Dialects returns the titles and names of the dialects that the database offers.
+func (p page) Dialects() (all []field) {
+	for _, name := range question.Dialects(p.Entry.Database) {
+		all = append(all, field{dialectTitles[name], name})
+	}
+	return all
+}
+
+// ZoneName returns the time zone in which the query runs.
+func (q query) ZoneName() string {
+	if q.Zone == "" || !q.hasZones() {
+		return "UTC"
+	}
+	return q.Zone
+}
+
+func (q query) hasZones() bool { return q.postgreSQL || q.Dialect == dialect.Auto }
+
+// zones returns the time zones that a visitor can choose for q, the present one first.
+func (q query) zones(v *web.Visit) (all []string) {
+	for _, name := range []string{q.Zone, "UTC", browserZone(v)} {
+		if q.hasZones() && name != "" && !slices.Contains(all, name) {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
+var errSetsZone = &storage.SQLError{State: "0A000", Message: "the console keeps no setting from one run to the next",
+	Hint: "choose the time zone beside Run, or add &" + question.ZoneKey + "=Europe/Berlin to the URL"}
+
+// onlySetsZone reports whether the query is one statement that sets the time zone.
+func (q query) onlySetsZone() bool {
+	first, rest := syntax.Next(q.lexicalDialect(), q.SQL)
+	return first.Verb == "SET" && syntax.Verb(rest) == "" && slices.ContainsFunc(first.Tokens(), anyOf("TIMEZONE ZONE"))
+}
+
+// inOtherDialect returns a query in SQLite's dialect, or one that has that in its database's usual one.
 func (q query) inOtherDialect() query {
-	if q.Dialect == dialect.PostgreSQL {
+	switch {
+	case q.Dialect != "" && q.Dialect != dialect.SQLite:
 		q.Dialect = dialect.SQLite
-	} else {
+	case q.Database == storage.MailDatabase:
 		q.Dialect = dialect.PostgreSQL
+	default:
+		q.Dialect = dialect.Auto
 	}
 	return q
 }
@@ -39,11 +125,11 @@ func (c *Console) accepts(ctx context.Context, v *web.Visit, q query) bool {
 	return err == nil
 }
 
-// offerDialect returns the URL of a query of mail in the other dialect, if only that accepts it.
-func (c *Console) offerDialect(ctx context.Context, v *web.Visit, q query) string {
-	other := q.inOtherDialect()
-	if q.Database != storage.MailDatabase || c.accepts(ctx, v, q) || !c.accepts(ctx, v, other) {
-		return ""
+// offerDialect returns the title of the other dialect and the URL of the page's query in it, if only that accepts it.
+func (c *Console) offerDialect(ctx context.Context, v *web.Visit, p *page) *field {
+	other := p.inOtherDialect()
+	if len(p.Dialects()) == 1 || c.accepts(ctx, v, p.query) || !c.accepts(ctx, v, other) {
+		return nil
 	}
-	return other.url()
+	return &field{dialectTitles[other.Dialect], other.url()}
 }

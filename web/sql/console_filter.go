@@ -120,6 +120,12 @@ func (e *execution) operand(label string) (sql, declared string) {
 	return withEquality(resultColumn(i), declared), declared
 }
 
+// isTyped reports whether a column has one of PostgreSQL's types, as some in an auto database do.
+func (e *execution) isTyped(label string) bool {
+	i := slices.Index(labels(e.description.Columns), label)
+	return e.postgreSQL || i >= 0 && e.description.Columns[i].PostgreSQL
+}
+
 // withEquality casts an expression to text if PostgreSQL cannot compare values of its type.
 func withEquality(sql, declared string) string {
 	if strings.TrimSuffix(declared, "[]") == "json" {
@@ -142,18 +148,17 @@ var escapeLike = strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace
 // condition returns a test as SQL. It adds its parameters to values. In a column of times, an operand
 // such as 2026-05 stands for that whole period.
 func (e *execution) condition(f filter, values parameters) string {
-	column, declared := e.operand(f.Column)
+	column, _ := e.operand(f.Column)
 	operator, operand := f.split()
 	if operator == "" {
-		return e.contains(column, declared, operand, values)
+		return e.contains(f.Column, operand, values)
 	}
 
-	isTime := strings.HasPrefix(declared, "timestamp") || strings.HasPrefix(declared, "date")
 	start, end := period(operand)
 	switch {
-	case start == "", !isTime:
-		return column + " " + operator + " " + e.comparand(column, declared, operand, values)
-	case len(start) > len(time.DateOnly) && !e.postgreSQL:
+	case start == "", !e.isTime(f.Column):
+		return column + " " + operator + " " + e.comparand(f.Column, operand, values)
+	case len(start) > len(time.DateOnly) && !e.isTyped(f.Column):
 		column = "replace(" + column + ", 'T', ' ')" // text may have either separator
 	}
 
@@ -174,11 +179,12 @@ func (e *execution) condition(f filter, values parameters) string {
 }
 
 // comparand binds typed text for a comparison with a column, in that column's type.
-func (e *execution) comparand(column, declared, text string, values parameters) string {
+func (e *execution) comparand(label, text string, values parameters) string {
+	column, declared := e.operand(label)
 	switch number := numberOf(text); {
 	case number == nil, declared == "text":
 		return values.bind(text)
-	case e.postgreSQL && strings.Contains(declared, "int") && numericType.MatchString(declared):
+	case e.isTyped(label) && strings.Contains(declared, "int") && numericType.MatchString(declared):
 		if _, whole := number.(int64); whole {
 			return "CAST(" + values.bind(text) + " AS bigint)"
 		}
@@ -192,13 +198,15 @@ func (e *execution) comparand(column, declared, text string, values parameters) 
 }
 
 // contains returns the condition that the displayed text of a column has a substring.
-func (e *execution) contains(column, declared, part string, values parameters) string {
+func (e *execution) contains(label, part string, values parameters) string {
+	column, declared := e.operand(label)
+	typed := e.isTyped(label)
 	like := column + " LIKE "
 	switch {
-	case e.postgreSQL && strings.HasPrefix(declared, "timestamp") && !strings.HasSuffix(declared, "]"):
+	case typed && strings.HasPrefix(declared, "timestamp") && !strings.HasSuffix(declared, "]"):
 		like = "to_json(" + column + ")::text ILIKE "
 		part = strings.Replace(part, " ", "T", 1)
-	case e.postgreSQL:
+	case typed:
 		like = column + "::text ILIKE "
 	}
 

@@ -45,6 +45,7 @@ type input struct {
 	Value, Hint string
 	Choices     []field // with the caption as Name; only suggestions unless Kind is asChoice
 	Shown       *string // the value that the form began with, if that is kept exact while it is unchanged
+	Zone        string  // of a time
 	Required    bool
 	Null        bool   // the check box for NULL is ticked
 	Focus       string // the place of the cell that is being edited
@@ -53,7 +54,7 @@ type input struct {
 // Area reports whether the control is a textarea.
 func (in input) Area() bool { return in.Kind == asLines || in.Kind == asJSON || in.Kind == asArray }
 
-// Zoned reports whether the control shows a time in UTC.
+// Zoned reports whether the control shows a time in Zone.
 func (in input) Zoned() bool {
 	return in.Kind == asDateTime && (strings.HasSuffix(in.Type, "with time zone") || strings.EqualFold(in.Type, "timestamptz"))
 }
@@ -75,7 +76,7 @@ func (in *input) resume(form url.Values) {
 
 // input returns the control that suits a column's type. A value that it could not hold gets a text field.
 func (e *execution) input(ctx context.Context, name string, c column, v storage.SQLValue) input {
-	in := input{column: c, Field: name, Kind: asText, Value: plainText(v)}
+	in := input{column: c, Field: name, Kind: asText, Value: plainText(v), Zone: e.ZoneName()}
 	if strings.ContainsAny(in.Value, "\r\n") || len(in.Value) > cellText {
 		in.Kind = asLines
 	}
@@ -84,7 +85,7 @@ func (e *execution) input(ctx context.Context, name string, c column, v storage.
 	if choices != nil && (v == nil || slices.ContainsFunc(choices, func(f field) bool { return f.Value == in.Value })) {
 		in.Kind = asChoice
 		in.Choices = choices
-	} else if kind, text, fits := e.typedControl(strings.ToLower(c.Type), in.Value); kind != "" && v == nil {
+	} else if kind, text, fits := e.typedControl(c, in.Value); kind != "" && v == nil {
 		in.Kind = kind
 	} else if fits {
 		in.Kind = kind
@@ -100,18 +101,18 @@ func (e *execution) choices(c column) []field {
 	switch {
 	case !strings.EqualFold(c.Type, "boolean") && !strings.EqualFold(c.Type, "bool"):
 		return e.schema.enums[c.Type]
-	case e.postgreSQL:
+	case e.isTyped(c.Name):
 		return []field{{"true", "true"}, {"false", "false"}}
 	}
 	return []field{{"true", "1"}, {"false", "0"}}
 }
 
 // secondsSuffix matches what a picker of times cannot show.
-var secondsSuffix = regexp.MustCompile(`(\.\d+)?(\+00:00)?$`)
+var secondsSuffix = regexp.MustCompile(`(\.\d+)?([+-]\d\d:\d\d)?$`)
 
 // typedControl returns the kind of control for a type, or "". If fits is true, text is the value in it.
-func (e *execution) typedControl(declared, value string) (kind, text string, fits bool) {
-	switch {
+func (e *execution) typedControl(c column, value string) (kind, text string, fits bool) {
+	switch declared := strings.ToLower(c.Type); {
 	case e.postgreSQL && strings.HasSuffix(declared, "[]"):
 		text, fits = arrayLines(value)
 		return asArray, text, fits
@@ -128,7 +129,7 @@ func (e *execution) typedControl(declared, value string) (kind, text string, fit
 	case declared == "time", declared == "time without time zone":
 		return asTime, value, hasLayout(value, time.TimeOnly)
 	case declared == "datetime", strings.HasPrefix(declared, "timestamp"):
-		if e.postgreSQL {
+		if e.isTyped(c.Name) {
 			value = strings.Replace(secondsSuffix.ReplaceAllString(value, ""), "T", " ", 1)
 		}
 		return asDateTime, strings.Replace(value, " ", "T", 1), hasLayout(value, time.DateTime)

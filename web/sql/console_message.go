@@ -95,7 +95,7 @@ func anyOf(words string) func(syntax.Token) bool {
 }
 
 var (
-	isMessageView = anyOf("message recipient header attachment body search spam_reason")
+	isMessageView = anyOf("my_email email message recipient header attachment body search spam_reason")
 	isAggregate   = anyOf("count sum total avg min max group_concat string_agg array_agg json_group_array json_group_object")
 	endsTable     = anyOf("WHERE GROUP ORDER LIMIT WINDOW JOIN LEFT RIGHT FULL INNER CROSS NATURAL ON USING")
 )

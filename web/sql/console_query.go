@@ -11,15 +11,17 @@ import (
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/storage/question"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
+	"trivet/web"
 )
 
 // query is the state encoded in a console URL. The statement's parameters use their own names;
 // options begin with an underscore.
 type query struct {
-	Database    string
-	Dialect     string // of the database mail: postgresql or sqlite; empty in released links
+	Database string
+	question.Reading
 	SavedAs     string // the visitor's saved query that the statement comes from
 	SQL         string
 	Params      map[string]string // by their names
@@ -60,7 +62,6 @@ const (
 	keyColumn  = "_column"
 	keyChanged = "_changed"
 	keyTable   = "_table"
-	keyDialect = mailview.DialectKey
 	keyDigest  = "_digest"
 	keySaved   = "_saved"
 	keyBy      = "_by"
@@ -106,8 +107,13 @@ func parseQuery(database string, form url.Values) query {
 	if table := form.Get(keyTable); table != "" && q.SQL == "" {
 		q.SQL = "SELECT * FROM " + tableSQL(table)
 	}
-	if name := form.Get(keyDialect); database == storage.MailDatabase && (name == dialect.PostgreSQL || name == dialect.SQLite) {
-		q.Dialect = name
+
+	q.Reading = question.InLink(form)
+	if database == mailview.PostgreSQLDatabase {
+		q.Database, q.Dialect = storage.MailDatabase, dialect.PostgreSQL
+	}
+	if question.CheckDialect(storage.Database{Name: q.Database}, q.Dialect) != nil { // the page shows the one that is used
+		q.Dialect = ""
 	}
 
 	q.Sort, q.Down = strings.CutPrefix(form.Get(keySort), "-")
@@ -176,7 +182,7 @@ func (q query) form() url.Values {
 	}
 
 	set(keySQL, q.SQL, "")
-	set(keyDialect, q.Dialect, "")
+	q.AddTo(form)
 	for name, value := range q.Params {
 		form.Set(name, value)
 	}
@@ -299,9 +305,6 @@ func toggled[T comparable](list []T, item T) []T {
 // Link returns the URL that runs q.
 func (q query) Link() string { return q.url() }
 
-// Emptied returns the URL of an empty console in the same database and dialect.
-func (q query) Emptied() string { return query{Database: q.Database, Dialect: q.Dialect}.url() }
-
 // Untested returns the URL of q without the test f.
 func (q query) Untested(f filter) string {
 	q.Has = slices.DeleteFunc(slices.Clone(q.Has), func(other filter) bool { return other == f })
@@ -335,11 +338,11 @@ func (q query) Cell(value storage.SQLValue, column int) string {
 
 // Table returns the URL that shows a whole table of the same database.
 func (q query) Table(name string) string {
-	return query{Database: q.Database, Dialect: q.Dialect, SQL: "SELECT * FROM " + tableSQL(name)}.url()
+	return query{Database: q.Database, Reading: q.Reading, SQL: "SELECT * FROM " + tableSQL(name)}.url()
 }
 
-func tableURL(database, table string) string {
-	return query{Database: database}.withDefaultDialect().Table(table)
+func tableURL(v *web.Visit, database, table string) string {
+	return query{Database: database}.asNew(v).Table(table)
 }
 
 // tableSQL returns the SQL for the stored name of a table.

@@ -40,7 +40,7 @@ func (g *grid) valuesOf(row []storage.SQLValue, names []string) (values []storag
 
 // rowsWith returns the query for the rows of a table in which columns have values.
 func (e *execution) rowsWith(table string, columns []string, values []storage.SQLValue) query {
-	q := query{Database: e.Database, Dialect: e.Dialect, postgreSQL: e.postgreSQL, Params: map[string]string{}}
+	q := query{Database: e.Database, Reading: e.Reading, postgreSQL: e.postgreSQL, Params: map[string]string{}}
 	var conditions []string
 	for i, column := range columns {
 		name := "value"

@@ -86,6 +86,7 @@ type pageSink struct {
 	rows    [][]storage.SQLValue
 	limit   int
 	more    bool
+	warning string
 	memory  *answerMemory
 }
 
@@ -117,7 +118,8 @@ func (s *pageSink) Row(row []storage.SQLValue) error {
 // run runs the statement of q and keeps a page of its rows.
 func (e *execution) run(ctx context.Context, limit int) (*pageSink, error) {
 	sink := &pageSink{limit: limit, memory: e.memory}
-	_, _, err := e.session.Run(ctx, e.statement(limit+1, e.Page*PageRows), sink)
+	out, _, err := e.session.Run(ctx, e.statement(limit+1, e.Page*PageRows), sink)
+	sink.warning = out.Warning
 	if sink.more && errors.Is(err, errEnough) {
 		err = nil
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/storage/question"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -64,6 +65,7 @@ type panel struct {
 	Saved   savedEntry
 	Chart   *chart // nil: it is not drawn
 	Problem string
+	Warning string
 }
 
 // dashboard draws the saved charts of a database, with the visitor's own rights.
@@ -71,7 +73,7 @@ func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
 
-	e, err := c.newExecution(ctx, v, query{Database: r.PathValue("database")}.withDefaultDialect())
+	e, err := c.newExecution(ctx, v, parseQuery(r.PathValue("database"), nil).asNew(v))
 	if err != nil {
 		return err
 	}
@@ -90,7 +92,7 @@ func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit
 
 		next := panel{Saved: s}
 		if len(p.Panels) < maxPanels {
-			if next.Chart, err = c.draw(ctx, v, s.query, e.schema); err != nil {
+			if err := c.draw(ctx, v, &next, e.schema); err != nil {
 				next.Problem = err.Error()
 			}
 		}
@@ -99,27 +101,29 @@ func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit
 	return c.render(w, r, v, p, nil)
 }
 
-// draw runs a saved statement and returns its chart. The statement may be another user's, so it
+// draw runs the statement of a panel, and sets its chart. The statement may be another user's, so it
 // runs only if it is a plain query.
-func (c *Console) draw(ctx context.Context, v *web.Visit, q query, s *schema) (*chart, error) {
+func (c *Console) draw(ctx context.Context, v *web.Visit, to *panel, s *schema) error {
 	ctx, cancel := context.WithTimeout(ctx, panelTime)
 	defer cancel()
 
-	e, err := c.newExecution(ctx, v, q)
+	e, err := c.newExecution(ctx, v, to.Saved.query)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer e.close()
 
 	e.schema = s
 	var p page
 	if err := e.describe(ctx, &p); err != nil || p.Writes || !e.selects() {
-		return nil, err
+		return err
 	}
 
 	e.Facets = nil
 	err = e.runView(ctx, &p)
-	return p.Chart, err
+	to.Chart = p.Chart
+	to.Warning = p.Warning
+	return err
 }
 
 // RunSaved sends all rows of a saved query to sink, with the parameters, filters and order that it
@@ -136,7 +140,10 @@ func RunSaved(ctx context.Context, session storage.SQLSession, q storage.TeamQue
 		return &storage.SQLError{State: "25006", Message: "the statement must be a SELECT that changes nothing"}
 	}
 
-	_, _, err := session.Run(ctx, a.statement(0, 0), &exactSink{to: sink})
+	out, _, err := session.Run(ctx, a.statement(0, 0), &exactSink{to: sink})
+	if warned, ok := sink.(*question.WarnedSink); ok {
+		warned.Warning = out.Warning
+	}
 	return err
 }
 

@@ -44,7 +44,7 @@ func (c *Console) findIn(ctx context.Context, v *web.Visit, database string, wor
 	matches := func(name string) bool { return words.In(database+"."+name) && (words.In(name) || !words.In(database)) }
 	tables, err := matchingTables(ctx, session, matches)
 	for _, name := range tables {
-		hits = append(hits, web.SearchHit{Title: namespace.Label(name), Detail: database, Path: tableURL(database, name)})
+		hits = append(hits, web.SearchHit{Title: namespace.Label(name), Detail: database, Path: tableURL(v, database, name)})
 	}
 
 	queries, failed := c.savedQueries(ctx, v, database)

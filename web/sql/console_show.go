@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/mailview"
+	"trivet/internal/storage/question"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
@@ -23,6 +25,7 @@ type execution struct {
 	session     storage.SQLSession
 	firstSQL    string // the first statement, trimmed
 	description storage.SQLDescription
+	guessed     bool // the link named no dialect
 	binding     binding
 	schema      *schema
 	memory      *answerMemory // of the rows that are shown
@@ -37,6 +40,9 @@ func (e *execution) close() {
 // page holds the data of the console's template.
 type page struct {
 	query
+	Start      query // see [execution.start]
+	Zones      []string
+	Warning    string  // of a result
 	Fields     []field // parameters of the statement
 	Unfilled   bool    // one of them has not been asked for yet
 	Offer      *offer
@@ -53,7 +59,7 @@ type page struct {
 	Changed    string // rows that were changed, after a commit
 	Problem    *storage.SQLError
 	Mark       *mark  // of Problem; nil if its place is unknown
-	Translated string // the URL of the statement in the dialect that accepts it, or empty
+	Translated *field // see [Console.offerDialect]
 	Refusal    string // why a row was not changed, unless its form says so
 	Took       time.Duration
 	Fresh      Freshness
@@ -98,13 +104,9 @@ func (p page) Lines() int {
 	return min(max(lines+1, 5), 16)
 }
 
-// AskReady returns the URL that runs a built-in query. Those of mail are written in SQLite's dialect.
+// AskReady returns the URL that runs a built-in query.
 func (p page) AskReady(q NamedQuery) string {
-	ready := query{Database: p.Database, SQL: q.SQL, Params: q.Params, Consistency: p.Consistency}
-	if p.Entry.Views {
-		ready.Dialect = dialect.SQLite
-	}
-	return ready.url()
+	return query{Database: p.Database, Reading: p.Start.Reading, SQL: q.SQL, Params: q.Params, Consistency: p.Consistency}.url()
 }
 
 // Before and After return the numbers of the previous and next page.
@@ -128,7 +130,7 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 
 	q := parseQuery(r.PathValue("database"), r.URL.Query())
 	if q.SQL == "" {
-		q = q.withDefaultDialect()
+		q = q.asNew(v)
 	}
 
 	e, err := c.newExecution(ctx, v, q)
@@ -155,7 +157,7 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http.Request, v *web.Visit, e *execution, p *page) error {
 	err := e.describe(ctx, p)
 	if err != nil {
-		p.Translated = c.offerDialect(ctx, v, e.query)
+		p.Translated = c.offerDialect(ctx, v, p)
 	}
 
 	p.Writes = p.Writes && !e.explains()
@@ -186,10 +188,7 @@ func (c *Console) newExecution(ctx context.Context, v *web.Visit, q query) (*exe
 		return c.newExecutionWithoutDialect(ctx, v, q)
 	}
 
-	user := sqlUserOf(v)
-	user.MailDialect = q.Dialect
-
-	session, err := c.store.OpenSQL(ctx, user, q.Database, q.Consistency)
+	session, err := question.Open(ctx, c.store, sqlUserOf(v), q.Database, q.Reading, q.Consistency)
 	if err != nil {
 		return nil, err
 	}
@@ -199,8 +198,18 @@ func (c *Console) newExecution(ctx context.Context, v *web.Visit, q query) (*exe
 
 // prepare loads everything on the page except the result. It also sets e.schema.
 func (c *Console) prepare(ctx context.Context, v *web.Visit, e *execution) (*page, error) {
-	p := &page{query: e.query, Fresh: c.fresh(), Ready: c.queries[e.Database]}
-	var err error
+	entry, err := c.databaseEntry(ctx, v, e.Database)
+	if err != nil {
+		return nil, err
+	}
+
+	e.query = e.in(entry)
+	p := &page{query: e.query, Start: e.start(v).in(entry), Zones: e.zones(v), Fresh: c.fresh(), Entry: entry, MayWrite: entry.Writes()}
+	p.Ready = c.queries[e.Database]
+	if p.Start.Dialect == dialect.PostgreSQL {
+		p.Ready = c.queries[mailview.PostgreSQLDatabase]
+	}
+
 	if e.schema, err = readSchema(ctx, e.session); err != nil {
 		return nil, consoleError(err)
 	}
@@ -209,6 +218,7 @@ func (c *Console) prepare(ctx context.Context, v *web.Visit, e *execution) (*pag
 		e.schema.count(ctx, e.session)
 	} else {
 		e.schema.listFirst("message")
+		e.schema.listFirst("my_email")
 	}
 
 	p.Schema = e.schema
@@ -217,9 +227,7 @@ func (c *Console) prepare(ctx context.Context, v *web.Visit, e *execution) (*pag
 	}
 
 	p.Connection = c.connection(v, e.query)
-	p.Entry, err = c.databaseEntry(ctx, v, e.Database)
-	p.MayWrite = p.Entry.Writes()
-	return p, err
+	return p, nil
 }
 
 // consoleError converts an error that is not the user's statement's into a storage error, for the
@@ -266,12 +274,15 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 	return c.shell.Render(w, r, v, web.View{Title: p.Database, Page: c.page, Data: p, Status: status, App: true, Styles: []string{"sql.css"}, Modules: []string{"sql.js", "sql-rows.js", "sql-grid.js"}})
 }
 
-// describe examines the query without running it. It stores the first statement and its description in
+// describe examines the query before it runs. It stores the first statement and its description in
 // e, and in p the parameters and whether any statement writes. It refuses unnamed parameters, and
 // several statements of which none writes.
 func (e *execution) describe(ctx context.Context, p *page) error {
 	if strings.TrimSpace(e.SQL) == "" {
 		return nil
+	}
+	if e.hasZones() && e.onlySetsZone() {
+		return errSetsZone
 	}
 
 	var err error
@@ -308,7 +319,10 @@ func (e *execution) describe(ctx context.Context, p *page) error {
 	}
 
 	e.prepareBinding(ctx, e.firstSQL)
-	return e.fields(p, names)
+	if err := e.fields(p, names); err != nil || p.Writes || !e.selects() {
+		return err
+	}
+	return e.checkFilters(ctx)
 }
 
 // writes reports whether a statement needs write mode.
@@ -396,6 +410,7 @@ func (e *execution) runView(ctx context.Context, p *page) error {
 	}
 
 	p.query = e.query
+	p.Warning = sink.warning
 	p.Grid = e.grid(sink)
 	p.Grid.places = places
 	e.related(ctx, p.Grid)

@@ -155,7 +155,7 @@ func (c *Console) newTable(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	f.read(r.PostForm)
 	if r.Method == http.MethodPost && !f.Added {
 		if err = f.create(ctx, session); err == nil {
-			http.Redirect(w, r, tableURL(f.Database, f.Name)+"&"+keyWrite+"=1", http.StatusSeeOther)
+			http.Redirect(w, r, tableURL(v, f.Database, f.Name)+"&"+keyWrite+"=1", http.StatusSeeOther)
 			return nil
 		}
 		summary, more := v.Wrong(err)

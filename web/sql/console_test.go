@@ -177,7 +177,7 @@ func TestConsoleAnswers(t *testing.T) {
 		has   []string
 		lacks []string
 	}{
-		{"schema", nil, []string{"maker", "over_gone", "PRIMARY KEY", "→ maker", "unique", ">250<", "Cheap things", "/sql/shop?most=5&sql=SELECT", "n1 at index 7", "1.5 s ago"}, nil},
+		{"schema", nil, []string{"maker", "over_gone", "PRIMARY KEY", "→ maker", "unique", ">250<", "Cheap things", "/sql/shop?_dialect=auto&most=5&sql=SELECT", "n1 at index 7", "1.5 s ago"}, nil},
 		{"first page", []string{"sql", "SELECT * FROM item ORDER BY id"}, []string{"thing 100<", "Rows 1 to 100 of 250", "NULL", "BLOB, 2 B", "sql=SELECT+%2A+FROM+maker+WHERE+id+%3D+%3Avalue&value=1"}, []string{"thing 101<"}},
 		{"last page", []string{"sql", "SELECT * FROM item ORDER BY id;", "_page", "2"}, []string{"thing 201<", "thing 250<", "Rows 201 to 250 of 250"}, []string{"thing 200<", `rel="next"`}},
 		{"sorted", []string{"sql", "SELECT * FROM item -- all\n;", "_sort", "-id"}, []string{"thing 250<", `aria-sort="descending"`}, []string{"thing 150<"}},

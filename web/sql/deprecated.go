@@ -14,7 +14,12 @@ func (c *Console) newExecutionWithoutDialect(ctx context.Context, v *web.Visit, 
 	if other := q.inOtherDialect(); !c.accepts(ctx, v, q) && c.accepts(ctx, v, other) {
 		q = other
 	}
-	return c.newExecution(ctx, v, q)
+
+	e, err := c.newExecution(ctx, v, q)
+	if err == nil {
+		e.guessed = true
+	}
+	return e, err
 }
 
 // unsharedQueries returns the visitor's saved queries from a [Catalogue] that is no [teamStore].

@@ -37,6 +37,8 @@ func TestAPIInPostgreSQL(t *testing.T) {
 		{api, `{"sql": "INSERT OR REPLACE INTO t (n) VALUES (1)"}`, "42601"},
 		{api, `{"statements": [{"sql": "BEGIN"}, {"sql": "DELETE FROM t"}, {"sql": "SELECT 1 / 0"}, {"sql": "COMMIT"}]}`, "25P02"},
 		{api, `{"database": "mail", "dialect": "postgresql", "sql": "SELECT count(*)::text FROM message"}`, `[["0"]]`},
+		{api, `{"database": "mail.postgresql", "sql": "SELECT count(*)::text FROM message"}`, `[["0"]]`},
+		{api, `{"database": "mail.postgresql", "dialect": "sqlite", "sql": "SELECT 1"}`, "name the database mail"},
 		{api, `{"database": "mail", "dialect": "oracle", "sql": "SELECT 1"}`, "choose postgresql or sqlite"},
 		{api, `{"dialect": "sqlite", "sql": "SELECT 1"}`, "only the database mail"},
 		{"/db/execute?transaction", `["DELETE FROM t", "PRAGMA optimize"]`, "syntax error"},

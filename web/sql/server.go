@@ -14,6 +14,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/base/plaintext"
+	"trivet/internal/storage/question"
 	"trivet/storage"
 )
 
@@ -295,6 +296,10 @@ func (s *Server) open(r *http.Request, user caller, name string, consistency sto
 		_, name = splitLogin(login)
 	}
 
+	var err error
+	if name, user.MailDialect, err = question.Resolve(name, user.MailDialect); err != nil {
+		return nil, err
+	}
 	if err := user.watch.RequireDatabase(r.Context(), user.SQLUser, name); err != nil {
 		return nil, err
 	}

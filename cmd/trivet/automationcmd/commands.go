@@ -92,6 +92,9 @@ func printSchedules(w io.Writer, list []automation.Schedule) {
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%t\t%s\t%s\n", s.Address, s.Database, s.Name, s.Cron, s.Zone,
 			strings.Join(s.To, ","), s.IfRows, next, cmp.Or(s.Problem, last))
+		if s.Warning != "" {
+			fmt.Fprintln(w, "warning:", s.Warning)
+		}
 	}
 }
 

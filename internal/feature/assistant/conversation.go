@@ -32,7 +32,7 @@ type message struct {
 	Unread      bool   `json:"unread"`
 	Attachments string `json:"attachments,omitempty" jsonschema:"file names"`
 	Preview     string `json:"preview,omitempty" jsonschema:"in a search, the start of the text"`
-	Text        string `json:"text,omitempty" jsonschema:"in a conversation, the column text of mail.body"`
+	Text        string `json:"text,omitempty" jsonschema:"in a conversation, the column readable of mail.body"`
 }
 
 // idFormat is the form of a message's id.
@@ -67,17 +67,25 @@ func (c *caller) readConversation(ctx context.Context, in conversationInput) (me
 	return out, err
 }
 
-// threadOf returns the conversation of one of the user's own messages.
-func (c *caller) threadOf(ctx context.Context, id string) ([]mail.Ref, error) {
+// ownMessage parses the id of a message in one of the user's own mailboxes.
+func (c *caller) ownMessage(ctx context.Context, id string) (ref mail.Ref, _ error) {
 	own, err := c.ownMailboxes(ctx, "anywhere")
 	if err != nil {
-		return nil, err
+		return ref, err
 	}
 
-	var ref mail.Ref
 	_, err = fmt.Sscanf(id, idFormat, &ref.Mailbox, &ref.UID)
 	if err != nil || idOf(ref) != id || ref.UID == 0 || !slices.Contains(own, ref.Mailbox) {
-		return nil, errNoMessage
+		return ref, errNoMessage
+	}
+	return ref, nil
+}
+
+// threadOf returns the conversation of one of the user's own messages.
+func (c *caller) threadOf(ctx context.Context, id string) ([]mail.Ref, error) {
+	ref, err := c.ownMessage(ctx, id)
+	if err != nil {
+		return nil, err
 	}
 
 	threads, err := c.Mail.For(c.account).Threads(ctx, ref)
@@ -90,9 +98,9 @@ func (c *caller) threadOf(ctx context.Context, id string) ([]mail.Ref, error) {
 const (
 	ofMessage  = " WHERE mailbox_id = $1 AND uid = $2"
 	summarySQL = "SELECT mailbox, received, from_address, from_name, recipients, subject, seen, " +
-		"(SELECT string_agg(name, ', ') FROM attachment" + ofMessage + "), "
+		"(SELECT string_agg(coalesce(name, type), ', ') FROM attachment" + ofMessage + "), "
 	previewSQL = summarySQL + "preview, NULL FROM message" + ofMessage
-	textSQL    = summarySQL + "NULL, (SELECT text FROM body" + ofMessage + ") FROM message" + ofMessage
+	textSQL    = summarySQL + "NULL, (SELECT readable FROM body" + ofMessage + ") FROM message" + ofMessage
 )
 
 // addMessages adds messages while they fit, and returns how many of refs it has passed. The first

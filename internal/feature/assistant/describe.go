@@ -8,6 +8,7 @@ import (
 
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/mailview"
+	"trivet/internal/storage/question"
 	"trivet/storage"
 )
 
@@ -79,7 +80,7 @@ func catalogueOf(session storage.SQLSession) catalogue {
 const maxTables = 100
 
 func (c *caller) describeTables(ctx context.Context, in describeInput) (description, error) {
-	out := description{[]table{}, Extent{URL: c.consoleURL(in.Database, "")}}
+	out := description{[]table{}, Extent{URL: c.consoleURL(in.Database)}}
 	session, err := c.open(ctx, in.Database)
 	if err != nil {
 		return out, err
@@ -112,7 +113,7 @@ func (c *caller) describeTables(ctx context.Context, in describeInput) (descript
 }
 
 func listTables(ctx context.Context, session storage.SQLSession, database string) (all []table, _ error) {
-	if database == storage.MailDatabase {
+	if question.Database(database) == storage.MailDatabase {
 		return mailViews(), nil
 	}
 

@@ -1,6 +1,7 @@
 package assistant
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -9,7 +10,10 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/mailview"
+	"trivet/internal/storage/question"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/storage/database"
 )
@@ -24,11 +28,14 @@ type queryInput struct {
 	Database string `json:"database" jsonschema:"a name from list_databases"`
 	SQL      string `json:"sql" jsonschema:"one SELECT statement"`
 	Limit    int    `json:"limit,omitempty" jsonschema:"the most rows to return: 100 by default, 1000 at most"`
+	Dialect  string `json:"dialect,omitempty" jsonschema:"sqlite, to use that in mail or an auto database"`
+	Zone     string `json:"zone,omitempty" jsonschema:"the time zone, such as Europe/Berlin; UTC by default"`
 }
 
 type queryResult struct {
 	Columns []column `json:"columns"`
 	Rows    [][]any  `json:"rows" jsonschema:"decimals, JSON and integers beyond 2^53 are strings; binary values are in base64"`
+	Warning string   `json:"warning,omitempty" jsonschema:"why the rows may be wrong"`
 	Extent
 }
 
@@ -37,14 +44,31 @@ var (
 	errFull    = errors.New("the result is full")
 )
 
-func (c *caller) query(ctx context.Context, in queryInput) (queryResult, error) {
-	out := queryResult{Rows: [][]any{}, Extent: Extent{URL: c.consoleURL(in.Database, in.SQL)}}
-	limit, err := checkLimit(in.Limit, usualRows, maxRows)
+func (c *caller) query(ctx context.Context, in queryInput) (out queryResult, err error) {
+	if in.Limit, err = checkLimit(in.Limit, usualRows, maxRows); err != nil {
+		return out, err
+	}
+	name, asked, err := question.Resolve(in.Database, in.Dialect)
 	if err != nil {
 		return out, err
 	}
+	d, err := c.chosen(ctx, name)
+	if err := cmp.Or(err, question.CheckDialect(d, asked)); err != nil {
+		return out, err
+	}
 
-	session, err := c.open(ctx, in.Database)
+	in.Dialect = cmp.Or(asked, d.Dialect)
+	if in.Dialect == dialect.Auto && syntax.Verb(in.SQL) == "PRAGMA" { // a confined translator takes only queries
+		in.Dialect = dialect.SQLite
+	}
+	return c.queryIn(ctx, d, in)
+}
+
+// queryIn runs a query whose limit and dialect are settled.
+func (c *caller) queryIn(ctx context.Context, d storage.Database, in queryInput) (queryResult, error) {
+	reading := question.Reading{Dialect: in.Dialect, Zone: in.Zone}
+	out := queryResult{Rows: [][]any{}, Extent: Extent{URL: c.queryURL(d, in.SQL, reading)}}
+	session, err := c.openAs(ctx, d, reading)
 	if err != nil {
 		return out, err
 	}
@@ -59,8 +83,9 @@ func (c *caller) query(ctx context.Context, in queryInput) (queryResult, error) 
 		return out, errNoQuery
 	}
 
-	sink := &rowSink{out: &out, limit: limit}
-	_, _, err = session.Run(ctx, storage.SQLStatement{SQL: in.SQL, Alone: true}, sink)
+	sink := &rowSink{out: &out, limit: in.Limit}
+	done, _, err := session.Run(ctx, storage.SQLStatement{SQL: in.SQL, Alone: true}, sink)
+	out.Warning = done.Warning
 	if sink.full {
 		out.cut("There are more than these %d rows; aggregate, filter, select fewer columns, or page with ORDER BY and OFFSET.", len(out.Rows))
 		return out, nil

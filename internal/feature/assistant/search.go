@@ -67,7 +67,7 @@ func (c *caller) parseSearch(ctx context.Context, in searchInput) (q mail.Query,
 	}
 	parsed := query.Parse(in.Query, time.UTC)
 	if len(parsed.Unclear) > 0 {
-		return q, fmt.Errorf("%q is not understood; put it in quotation marks, or use: %s", parsed.Unclear[0], operators)
+		return q, fmt.Errorf("%q is not understood; there are no parentheses, so write from:a OR from:b. Put a literal text in quotation marks, or use: %s", parsed.Unclear[0], operators)
 	}
 
 	identities, err := c.Mail.For(c.account).Identities(ctx)

@@ -17,7 +17,7 @@ import (
 )
 
 const instructions = `These tools read the mail and the SQL databases that the user has chosen. They cannot change or send anything.
-Start with list_databases and describe_tables. To relate mail to data, join mail.message in one query.
+Start with list_databases and describe_tables. To relate mail to data, join mail.my_email in one query.
 A result with "truncated" is incomplete, and its "note" says how to get the rest. Show the user each "url", where they can check the answer.
 ` + untrusted
 
@@ -30,7 +30,7 @@ func (c *caller) tools(request context.Context) *mcp.Server {
 		SchemaCache:  &c.schemas,
 		Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}},
 	})
-	s.AddReceivingMiddleware(c.recording)
+	s.AddReceivingMiddleware(c.recording, omittingNulls)
 
 	list := tool("list_databases", "List databases",
 		`Lists the databases that you may read, with their SQL dialects. The database "mail" has the user's own mail, if they have chosen it.`)
@@ -42,7 +42,7 @@ func (c *caller) tools(request context.Context) *mcp.Server {
 		handler(request, c, c.describeTables))
 	mcp.AddTool(s, tool("query", "Run a query",
 		`Runs one read-only SELECT in the dialect of its database. If you may read mail, any database can join the views of "mail", `+
-			"as in: JOIN mail.message m ON lower(m.from_address) = lower(c.email). "+untrusted),
+			"as in: JOIN mail.my_email m ON m.from_address = lower(c.email). "+untrusted),
 		handler(request, c, c.query))
 	mcp.AddTool(s, tool("search_mail", "Search mail",
 		"Finds the user's messages, the newest first. Use query to count or group them. "+untrusted),
@@ -50,6 +50,9 @@ func (c *caller) tools(request context.Context) *mcp.Server {
 	mcp.AddTool(s, tool("read_conversation", "Read a conversation",
 		"Returns the conversation of a message as text, the oldest message first. It stays unread. "+untrusted),
 		handler(request, c, c.readConversation))
+	mcp.AddTool(s, tool("read_attachment", "Read an attachment",
+		"Returns the text of an attached text file, message or office document. It cannot read PDF or pictures. "+untrusted),
+		handler(request, c, c.readAttachment))
 	return s
 }
 
@@ -87,6 +90,19 @@ func handler[In, Out any](
 			err = errors.New(textutil.Abbreviate(err.Error(), maxError))
 		}
 		return nil, out, err
+	}
+}
+
+// omittingNulls takes an argument that is null as not given. Models send that for optional ones.
+func omittingNulls(next mcp.MethodHandler) mcp.MethodHandler {
+	return func(ctx context.Context, method string, request mcp.Request) (mcp.Result, error) {
+		var values map[string]json.RawMessage
+		call, ok := request.(*mcp.CallToolRequest)
+		if ok && call.Params != nil && json.Unmarshal(call.Params.Arguments, &values) == nil {
+			maps.DeleteFunc(values, func(_ string, value json.RawMessage) bool { return string(value) == "null" })
+			call.Params.Arguments, _ = json.Marshal(values) // they have just been parsed
+		}
+		return next(ctx, method, request)
 	}
 }
 

@@ -32,6 +32,7 @@ type result struct {
 	names    []string
 	table    [][]cell
 	count    int
+	warning  string
 	file     bytes.Buffer
 	csv      *sheet.Writer
 }
@@ -103,6 +104,9 @@ func (r *result) message(in state.Schedule, now time.Time) ([]byte, error) {
 	summary := r.language.T("schedule.summary", in.Database, r.count)
 	if len(r.table) < r.count {
 		summary += " " + r.language.T("schedule.shortened", len(r.table))
+	}
+	if r.warning != "" {
+		summary += " " + r.language.T("schedule.warning", r.warning)
 	}
 	var html strings.Builder
 	if err := errors.Join(r.csv.Flush(), page.Execute(&html,

@@ -6,14 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
 	"trivet/internal/feature/querymail/state"
 	"trivet/internal/mail/submit"
-	"trivet/internal/pgsql/dialect"
-	"trivet/internal/pgsql/mailview"
+	"trivet/internal/storage/question"
 	"trivet/storage"
 )
 
@@ -93,7 +91,12 @@ func (s *Service) send(ctx context.Context, in state.Schedule, run state.Run) er
 	for _, d := range mail {
 		defer d.Content.Close()
 	}
-	return s.Store.Schedules.Finish(ctx, run, mail)
+	if err := s.Store.Schedules.Finish(ctx, run, mail); err != nil {
+		return err
+	}
+
+	_ = s.review(ctx, in, query) // the run has succeeded, and the next one reviews again
+	return nil
 }
 
 func (s *Service) prepare(ctx context.Context, in state.Schedule, r *result) ([]storage.Delivery, error) {
@@ -109,33 +112,42 @@ func (s *Service) prepare(ctx context.Context, in state.Schedule, r *result) ([]
 	return submitter.Prepare(ctx, request)
 }
 
-// result runs a query with the present rights of its owner.
+// result returns the table and the file of a query.
 func (s *Service) result(ctx context.Context, in state.Schedule, query storage.TeamQuery) (*result, error) {
+	r, err := newResult(s.Language(ctx, in.Account))
+	if err != nil {
+		return nil, err
+	}
+
+	r.warning, err = s.ask(ctx, in, query, r)
+	return r, err
+}
+
+// ask runs a query with the present rights of its owner. A query without a time zone gets the schedule's.
+func (s *Service) ask(ctx context.Context, in state.Schedule, query storage.TeamQuery, to storage.SQLSink) (warning string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTime)
 	defer cancel()
+
 	owner, err := s.Store.Account(ctx, in.Account)
 	switch {
 	case err != nil:
-		return nil, err
+		return "", err
 	case owner.Disabled:
-		return nil, invalid("%s is disabled; enable it first", owner.Address)
+		return "", invalid("%s is disabled; enable it first", owner.Address)
 	case query.SQL == "" || in.Database == "":
-		return nil, invalid("%s has no saved query %.100q in %.63q; save it first", owner.Address, in.Name, in.Database)
+		return "", invalid("%s has no saved query %.100q in %.63q; save it first", owner.Address, in.Name, in.Database)
 	}
-	view, _ := url.ParseQuery(query.View) // the console has encoded it
-	user := storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true, MailDialect: view.Get(mailview.DialectKey)}
-	session, err := s.Store.OpenSQL(ctx, user, in.Database, storage.ConsistencyLinearizable)
+
+	reading := question.OfSaved(query)
+	reading.Zone = cmp.Or(reading.Zone, in.Zone)
+	user := storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true}
+	session, err := question.Open(ctx, s.Store, user, in.Database, reading, storage.ConsistencyLinearizable)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	defer session.Close()
-	r, err := newResult(s.Language(ctx, owner.ID))
-	if err == nil && dialect.Translates(session) {
-		_, _, err = session.Run(ctx, storage.SQLStatement{SQL: "SELECT set_config('TimeZone', $1, false)",
-			Args: []any{in.Zone}}, &storage.SQLRows{})
-	}
-	if err != nil {
-		return nil, err
-	}
-	return r, s.Query(ctx, session, query, r)
+
+	sink := &question.WarnedSink{SQLSink: to}
+	err = s.Query(ctx, session, query, sink)
+	return sink.Warning, err
 }

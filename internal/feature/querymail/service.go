@@ -42,6 +42,8 @@ type Service struct {
 	Language func(ctx context.Context, account int64) Language
 	// Notify tells the owner of a schedule's Problem.
 	Notify func(context.Context, state.Schedule) error
+	// NotifyOfReadings tells the owner that the shell would give the query another answer.
+	NotifyOfReadings func(context.Context, state.Schedule) error
 }
 
 // Language is a language tag with its translations.
@@ -57,29 +59,52 @@ func invalid(format string, args ...any) error {
 // Set stores a schedule after trying its query and its recipients. If sql is not empty, that is saved
 // as the query.
 func (s *Service) Set(ctx context.Context, in state.Schedule, sql string, paused bool) error {
+	_, err := s.SetWithQuery(ctx, in, QueryChange{SQL: sql}, paused)
+	return err
+}
+
+// SetWithQuery is like Set, and also returns what the caller should know about the query's answer.
+func (s *Service) SetWithQuery(ctx context.Context, in state.Schedule, to QueryChange, paused bool) (warning string, _ error) {
 	if in.Detached {
-		return invalid("%s", in.Problem)
+		return "", invalid("%s", in.Problem)
 	}
 	in.Zone, in.Cron, in.Due = cmp.Or(in.Zone, "UTC"), strings.Join(strings.Fields(in.Cron), " "), 0
 	due, err := next(in.Cron, in.Zone, s.Now())
 	if err != nil {
-		return err
+		return "", err
 	}
 	if in.To, err = recipients(in); err != nil {
-		return err
+		return "", err
 	}
-	query, err := s.saved(ctx, in.Key)
-	query.SQL = cmp.Or(sql, query.SQL)
-	if err == nil && !paused {
-		in.Due, err = due.UnixMilli(), s.try(ctx, in, query)
-	}
-	if err == nil && sql != "" {
-		err = s.Store.SaveTeamQuery(ctx, in.Database, query)
-	}
+
+	stored, err := s.saved(ctx, in.Key)
 	if err != nil {
-		return err
+		return "", err
 	}
-	return s.Store.Schedules.Set(ctx, in)
+	query, err := s.changed(ctx, in, stored, to)
+	if err != nil {
+		return "", err
+	}
+
+	if !paused {
+		in.Due = due.UnixMilli()
+		if query, err = s.forOlderNodes(ctx, in, query); err != nil {
+			return "", err
+		}
+		if warning, err = s.try(ctx, in, query); err != nil {
+			return "", err
+		}
+		if warning == "" && to.SQL != "" && to.Dialect == "" {
+			warning = s.warnOfReadings(ctx, in, query)
+		}
+	}
+
+	if query != stored {
+		if err := s.Store.SaveTeamQuery(ctx, in.Database, query); err != nil {
+			return "", err
+		}
+	}
+	return warning, s.Store.Schedules.Set(ctx, in)
 }
 
 // Restored returns the schedules that a restore or a copy has paused.
@@ -133,16 +158,17 @@ func (s *Service) saved(ctx context.Context, k state.Key) (storage.TeamQuery, er
 	return storage.TeamQuery{Account: k.Account, SavedQuery: storage.SavedQuery{Name: k.Name}}, err
 }
 
-// try returns the error that a run would have now.
-func (s *Service) try(ctx context.Context, in state.Schedule, query storage.TeamQuery) error {
-	if _, err := s.result(ctx, in, query); err != nil {
-		return explain(err)
+// try returns the warning or the error that a run would have now.
+func (s *Service) try(ctx context.Context, in state.Schedule, query storage.TeamQuery) (warning string, _ error) {
+	r, err := s.result(ctx, in, query)
+	if err != nil {
+		return "", explain(err)
 	}
 	submitter := s.Submitter()
 	if submitter == nil {
-		return explain(submit.ErrStarting)
+		return "", explain(submit.ErrStarting)
 	}
-	return explain(submitter.Check(ctx, envelope(in)))
+	return r.warning, explain(submitter.Check(ctx, envelope(in)))
 }
 
 func envelope(in state.Schedule) submit.Request {

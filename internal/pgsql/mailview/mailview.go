@@ -36,7 +36,8 @@ type Viewer struct {
 }
 
 // OfMessages lists the views that show only stored messages: no logs, calendars or contacts.
-var OfMessages = []string{"mailbox", "message", "recipient", "header", "attachment", "body", "search", "thread"}
+var OfMessages = []string{"my_email", "email", "me", "mailbox", "message", "recipient", "header", "attachment", "body",
+	"search", "thread"}
 
 type withoutKey struct{}
 

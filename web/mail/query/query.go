@@ -82,6 +82,8 @@ var (
 	// likeOperator matches words that look like operators, including those of other mail programs,
 	// but not URLs or times of day.
 	likeOperator = regexp.MustCompile(`^-?(?:[\pL_]{2,}:(?:[^/]|$)|[({]|(?:OR|NOT)$)`)
+	groupedValue = regexp.MustCompile(`^\pL+:[({]`)
+	prefixSearch = regexp.MustCompile(`[\pL\pN]\*+$`)
 	replyPrefix  = regexp.MustCompile(`(?i)^(?:re|aw|fwd?|wg):`)
 	ageForm      = regexp.MustCompile(`^(\d{1,4})([hdwmy])$`)
 	sizeForm     = regexp.MustCompile(`^(\d{1,9}(?:\.\d+)?)([kmg]?)b?$`)
@@ -132,7 +134,10 @@ func (q *Query) term(word string, zone *time.Location) Term {
 	if len(word) > 1 {
 		word, t.Not = strings.CutPrefix(word, "-")
 	}
-	if name, value := cutOperator(word); value == "" || !t.operator(name, value, zone) {
+	if prefixSearch.MatchString(word) { // parts of words match anyway
+		word = strings.TrimRight(word, "*")
+	}
+	if name, value := cutOperator(word); value == "" || groupedValue.MatchString(word) || !t.operator(name, value, zone) {
 		if likeOperator.MatchString(word) && !replyPrefix.MatchString(word) {
 			q.Unclear = append(q.Unclear, t.typed)
 		}

@@ -129,7 +129,7 @@ class Editor {
   /** restore puts the rest of the draft around the page's statement. */
   restore() {
     const { text, sql, sent, dialect } = this.drafts.current;
-    if (dialect && !sql) this.form._dialect.value = dialect;
+    if (dialect && !sql && this.form._dialect) this.form._dialect.value = dialect;
     this.field.value = text;
     this.grow(8);
 

@@ -1,0 +1,160 @@
+package querymail
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"trivet/internal/pgsql/dialect"
+	"trivet/internal/storage/question"
+	"trivet/storage"
+)
+
+// autoLevel is the feature level from which every node runs a saved query in the dialect auto.
+const autoLevel = 18
+
+// QueryChange changes the saved query of a schedule. An empty field changes nothing.
+type QueryChange struct{ SQL, Dialect string }
+
+func (s *Service) database(ctx context.Context, name string) (storage.Database, error) {
+	if name == storage.MailDatabase {
+		return storage.Database{Name: name}, nil
+	}
+	return s.Store.DatabaseByName(ctx, name)
+}
+
+// hasDialects reports whether a database exists, and can be asked in several dialects.
+func (s *Service) hasDialects(ctx context.Context, name string) bool {
+	d, err := s.database(ctx, name)
+	return err == nil && len(question.Dialects(d)) > 1
+}
+
+// changed returns a saved query after a change. A new text is read as the shell reads it, in the schedule's time
+// zone, unless the query has a dialect and a zone already. A zone that was the schedule's follows that.
+func (s *Service) changed(ctx context.Context, in Schedule, q storage.TeamQuery, to QueryChange) (storage.TeamQuery, error) {
+	if to.Dialect != "" {
+		d, err := s.database(ctx, in.Database)
+		if err := cmp.Or(err, question.CheckDialect(d, to.Dialect)); err != nil {
+			return q, err
+		}
+	}
+
+	isNew := to.SQL != "" && to.SQL != q.SQL
+	q.SQL = cmp.Or(to.SQL, q.SQL)
+	r := question.OfSaved(q)
+	if before, err := s.Get(ctx, in.Key); err == nil && before.Zone == r.Zone || isNew && r.Zone == "" {
+		r.Zone = in.Zone
+	}
+
+	r.Dialect = cmp.Or(to.Dialect, r.Dialect)
+	if isNew && r.Dialect == "" && s.hasDialects(ctx, in.Database) {
+		r.Dialect = s.dialectOfNew(ctx, in, q)
+	}
+	return question.Saved(q, r), nil
+}
+
+// dialectOfNew returns auto, unless only SQLite takes a query: scripts that schedule such a query must keep working.
+func (s *Service) dialectOfNew(ctx context.Context, in Schedule, q storage.TeamQuery) string {
+	if s.answer(ctx, in, q, dialect.Auto).err == nil {
+		return dialect.Auto
+	}
+	if a := s.answer(ctx, in, q, dialect.SQLite); a.err == nil && a.warning == "" {
+		return dialect.SQLite
+	}
+	return dialect.Auto
+}
+
+// forOlderNodes returns a query that nodes without the dialect auto answer alike, or fails.
+func (s *Service) forOlderNodes(ctx context.Context, in Schedule, q storage.TeamQuery) (storage.TeamQuery, error) {
+	r := question.OfSaved(q)
+	if s.Store.Level() >= autoLevel || r.Dialect != dialect.Auto {
+		return q, nil
+	}
+	if s.answer(ctx, in, q, dialect.SQLite).warning != "" || s.readingsDiffer(ctx, in, q) {
+		return q, invalid("an older node would give this query another answer; upgrade all nodes, or choose the dialect sqlite")
+	}
+
+	r.Dialect = ""
+	return question.Saved(q, r), nil
+}
+
+// warnOfReadings returns a warning if the answer depends on a dialect that the caller has not chosen.
+func (s *Service) warnOfReadings(ctx context.Context, in Schedule, q storage.TeamQuery) string {
+	used := cmp.Or(question.OfSaved(q).Dialect, dialect.SQLite)
+	if used == dialect.PostgreSQL || !s.hasDialects(ctx, in.Database) || !s.readingsDiffer(ctx, in, q) {
+		return ""
+	}
+	return "the dialects auto (that of 'trivet sql') and sqlite give this query different answers; it runs in " + used +
+		" unless you give --dialect"
+}
+
+// review tells the owner of a query without a dialect if the shell would give it another answer. It then records
+// that the query is in SQLite's dialect, so the owner is told only once.
+func (s *Service) review(ctx context.Context, in Schedule, q storage.TeamQuery) error {
+	r := question.OfSaved(q)
+	if r.Dialect != "" || !s.hasDialects(ctx, in.Database) || !s.readingsDiffer(ctx, in, q) {
+		return nil
+	}
+	if err := s.NotifyOfReadings(ctx, in); err != nil {
+		return err
+	}
+
+	if now, err := s.saved(ctx, in.Key); err != nil || now != q { // the comparison took a while
+		return err
+	}
+	r.Dialect = dialect.SQLite
+	return s.Store.SaveTeamQuery(ctx, in.Database, question.Saved(q, r))
+}
+
+// readingsDiffer reports whether the dialects sqlite and auto both take a query, and give different rows. Rows that
+// change from one run to the next prove nothing.
+func (s *Service) readingsDiffer(ctx context.Context, in Schedule, q storage.TeamQuery) bool {
+	first := s.answer(ctx, in, q, dialect.SQLite)
+	other := s.answer(ctx, in, q, dialect.Auto)
+	return first.err == nil && other.err == nil && first.sum != other.sum && s.answer(ctx, in, q, dialect.SQLite).sum == first.sum
+}
+
+// answer is a sink that sums up rows, whatever their order and the formats of their values.
+type answer struct {
+	sum     uint64
+	warning string
+	err     error
+}
+
+// answer runs a query in a dialect, and in UTC.
+func (s *Service) answer(ctx context.Context, in Schedule, q storage.TeamQuery, name string) *answer {
+	a := &answer{}
+	a.warning, a.err = s.ask(ctx, in, question.Saved(q, question.Reading{Dialect: name, Zone: "UTC"}), a)
+	return a
+}
+
+// Columns implements [storage.SQLSink].
+func (*answer) Columns([]storage.SQLColumn) error { return nil }
+
+// Row implements [storage.SQLSink].
+func (a *answer) Row(values []storage.SQLValue) error {
+	hash := xxhash.New()
+	for _, v := range values {
+		fmt.Fprintln(hash, withoutFormat(fmt.Sprint(v)))
+	}
+	a.sum += hash.Sum64()
+	return nil
+}
+
+// withoutFormat gives one spelling to a number, a boolean, a time or JSON.
+func withoutFormat(text string) string {
+	if number, err := strconv.ParseFloat(text, 64); err == nil {
+		return strconv.FormatFloat(number, 'g', 12, 64)
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02T15:04:05", time.DateOnly} {
+		if t, err := time.Parse(layout, text); err == nil {
+			return t.UTC().String()
+		}
+	}
+	return cmp.Or(map[string]string{"true": "1", "false": "0"}[text], strings.ReplaceAll(text, " ", ""))
+}

@@ -1,0 +1,138 @@
+// Package question opens the sessions in which people's queries run: those of the console with its dashboards
+// and exports, of schedules and of assistants. They get the translator and the warnings that the shell gets
+// over its connection, so one query has one answer.
+//
+// Programs do not come here. The HTTP API and applications send SQLite's SQL to an auto database.
+package question
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/mailview"
+	"trivet/storage"
+)
+
+// Reading says how the text of a query is read.
+type Reading struct {
+	// Dialect is empty in the links and saved queries of earlier releases, which means SQLite's. It has no effect
+	// in a postgresql or sqlite database, which may have been converted since the query was saved.
+	Dialect string
+	// Zone is the time zone, or empty for UTC. SQLite's dialect has none.
+	Zone string
+}
+
+// ZoneKey names the time zone in links and saved queries, as [mailview.DialectKey] names the dialect.
+const ZoneKey = "_zone"
+
+// InLink returns the reading in the parameters of a link.
+func InLink(form url.Values) Reading {
+	return Reading{Dialect: form.Get(mailview.DialectKey), Zone: form.Get(ZoneKey)}
+}
+
+// AddTo stores r in the parameters of a link.
+func (r Reading) AddTo(form url.Values) {
+	for key, value := range map[string]string{mailview.DialectKey: r.Dialect, ZoneKey: r.Zone} {
+		form.Del(key)
+		if value != "" {
+			form.Set(key, value)
+		}
+	}
+}
+
+// OfSaved returns the reading of a saved query.
+func OfSaved(q storage.TeamQuery) Reading { return InLink(viewOf(q)) }
+
+// Saved returns a saved query with the reading r.
+func Saved(q storage.TeamQuery, r Reading) storage.TeamQuery {
+	view := viewOf(q)
+	r.AddTo(view)
+	q.View = view.Encode()
+	return q
+}
+
+func viewOf(q storage.TeamQuery) url.Values {
+	view, _ := url.ParseQuery(q.View) // it was stored encoded
+	return view
+}
+
+// Resolve returns the database and the dialect that a user has named. The name mail.postgresql gives both.
+func Resolve(name, asked string) (database, chosen string, _ error) {
+	if name != mailview.PostgreSQLDatabase {
+		return name, asked, nil
+	}
+	if asked != "" && asked != dialect.PostgreSQL {
+		return "", "", invalid("%s has the dialect postgresql; for another, name the database mail", name)
+	}
+	return storage.MailDatabase, dialect.PostgreSQL, nil
+}
+
+// Database is like [Resolve] where no dialect matters.
+func Database(name string) string {
+	database, _, _ := Resolve(name, "") // only a dialect can fail
+	return database
+}
+
+// Dialects returns the dialects in which a database can be asked. The first is that of the shell.
+func Dialects(d storage.Database) []string {
+	switch {
+	case d.Name == storage.MailDatabase:
+		return []string{dialect.Auto, dialect.PostgreSQL, dialect.SQLite}
+	case d.Dialect == dialect.PostgreSQL, d.Dialect == dialect.SQLite:
+		return []string{d.Dialect}
+	}
+	return []string{dialect.Auto, dialect.SQLite}
+}
+
+// CheckDialect refuses a dialect that is named, and in which a database cannot be asked.
+func CheckDialect(d storage.Database, name string) error {
+	if all := Dialects(d); name != "" && !slices.Contains(all, name) {
+		return invalid("%s does not take the dialect %.40q; choose %s", d.Name, name, strings.Join(all, " or "))
+	}
+	return nil
+}
+
+// CheckZone refuses a time zone that is named and unknown.
+func CheckZone(name string) error {
+	if _, err := time.LoadLocation(name); err != nil || name == "Local" {
+		return invalid("unknown time zone %.60q; give one such as Europe/Berlin", name)
+	}
+	return nil
+}
+
+func invalid(format string, args ...any) error {
+	return &storage.Error{Op: "query", Kind: storage.KindInvalid, Err: fmt.Errorf(format, args...)}
+}
+
+// Databases opens sessions. [storage.Store] implements it.
+type Databases interface {
+	OpenSQL(ctx context.Context, user storage.SQLUser, name string, consistency storage.Consistency) (storage.SQLSession, error)
+}
+
+// Open opens a session that reads queries as r says.
+func Open(
+	ctx context.Context, in Databases, user storage.SQLUser, database string, r Reading, consistency storage.Consistency,
+) (storage.SQLSession, error) {
+	if err := CheckZone(r.Zone); err != nil {
+		return nil, err
+	}
+
+	user.Warnings = true
+	user.TimeZone = r.Zone
+	user.Translated = r.Dialect == dialect.Auto
+	if !user.Translated {
+		user.MailDialect = r.Dialect
+	}
+	return in.OpenSQL(ctx, user, database, consistency)
+}
+
+// WarnedSink is a sink that wants the warning of its query.
+type WarnedSink struct {
+	storage.SQLSink
+	Warning string
+}
