@@ -56,6 +56,26 @@ func startDemo(t *testing.T, args ...string) (d demoInfo, stop func() int) {
 
 const freePorts = "--listen=smtp=127.0.0.1:0,imap=127.0.0.1:0,http=127.0.0.1:0"
 
+func TestDemoOfAFirm(t *testing.T) {
+	need.FullRun(t)
+	t.Setenv("TMPDIR", t.TempDir())
+	d, _ := startDemo(t, freePorts, "--firm")
+
+	questions := [][]string{{"--query", "months"}, {"--query", "unanswered"}, {"--query", "writers"}}
+	for _, q := range firmQueries {
+		questions = append(questions, []string{"-d", firmDatabase, "-c", q.sql})
+	}
+
+	for _, args := range questions {
+		var out bytes.Buffer
+		status := run(t.Context(), func() {}, append([]string{"sql", "--csv", "--data", d.Data}, args...),
+			cli.Streams{In: strings.NewReader(""), Out: &out, Err: &out})
+		if status != 0 || strings.Count(out.String(), "\n") < 5 {
+			t.Errorf("%q: got status %d and %s, want several rows", args, status, &out)
+		}
+	}
+}
+
 func TestDemo(t *testing.T) {
 	need.FullRun(t)
 	t.Setenv("TMPDIR", t.TempDir())

@@ -35,6 +35,8 @@ func TestJoinWithTableIsNotQuadratic(t *testing.T) {
 		"c WHERE EXISTS (SELECT 1 FROM mail.message WHERE from_address = email)",
 		"c WHERE lower(email) IN (SELECT lower(from_address) FROM mail.message)",
 		"c JOIN (SELECT from_address AS email, count(*) AS n FROM mail.message GROUP BY 1) USING (email) WHERE n = 1",
+		"c JOIN mail.my_email m ON m.from_address = lower(trim(c.email))", // no index has that
+		"mail.email m JOIN c ON m.from_address = lower(trim(c.email)) WHERE NOT m.answered",
 		"c LEFT JOIN mail.thread t USING (thread)",
 	} {
 		*rows = 0

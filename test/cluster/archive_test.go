@@ -50,6 +50,8 @@ func TestArchiveAndHold(t *testing.T) {
 		"earlier", "!passing")
 	n.Run("archive search a.example --since 2026-11-23", `"messages":[]`)
 	n.Has(law.Post("/archive", "domain=a.example&text=BEGINS+incom"), "incoming", "!earlier")
+	n.Has(law.Post("/archive", "domain=a.example&text=BLIND@+begins"), "outgoing", "!earlier")
+	n.Has(law.Post("/archive", "domain=a.example&text=blind@+absent"), "!outgoing")
 	own := n.Value(n.Run("archive search a.example --text earlier"), "id")
 	other := n.Value(n.Run("archive search b.example", "evidence"), "id")
 	n.Has(law.Post("/archive/message", "domain=a.example&id="+own), "Subject: earlier")

@@ -186,6 +186,19 @@ func TestAssistantCredentials(t *testing.T) {
 	n.Has(n.ListByMCP(access), "401 ")
 	n.Has(hosted.Refresh(refresh), "invalid_grant")
 
+	// The usable ones of several redirect URIs are registered.
+	n.Has(native.Bearing("", "/oauth/register", `{"redirect_uris":["editor://back","`+hosted.Redirect+`","http://127.0.0.1/back"]}`),
+		"client_id", hosted.Redirect, "127.0.0.1/back", "!editor:")
+
+	// The page explains why two windows have lost their connection.
+	n.Has(native.Get(page), "!two windows")
+	_, stored := connectToMail(hosted, hosted.Request("mcp"))
+	_, first := hosted.Tokens(hosted.Refresh(stored))
+	_, second := hosted.Tokens(hosted.Refresh(stored))
+	hosted.Tokens(hosted.Refresh(first))
+	n.Has(hosted.Refresh(second), "invalid_grant")
+	n.Wait("the reason", func() bool { return strings.Contains(native.Get(page), "two windows") })
+
 	// Assistants outlast OAuth for mail programs and a rename, but not a lock-out or being turned off.
 	n.Run("sso oauth off")
 	n.Has(offlineFindings(n), "trivet assistant on --issuer")

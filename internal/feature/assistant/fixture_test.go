@@ -49,6 +49,12 @@ func newFixture(t *testing.T) *fixture {
 		INSERT INTO customer (email) VALUES ('pat@example.net')`)
 	f.database("sqlite", "notes", `CREATE TABLE customer (id INTEGER PRIMARY KEY, email TEXT NOT NULL, parent REFERENCES customer (id));
 		INSERT INTO customer (email) VALUES ('pat@example.net')`)
+	f.database("auto", "mixed", "SELECT 1")
+
+	session, err := f.OpenSQL(ctx, storage.SQLUser{Operator: true, Translated: true}, "mixed", "")
+	f.Must(err)
+	defer session.Close()
+	f.Must(storagetest.ErrorOf(selectRows(ctx, session, "CREATE TABLE customer (id serial PRIMARY KEY, email text)")))
 	return f
 }
 

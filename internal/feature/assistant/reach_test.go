@@ -43,9 +43,9 @@ func TestNoToolReachesBeyondTheChoice(t *testing.T) {
 		}
 
 		attempts := map[client][]attempt{
-			f.connect(user, "mail", "shop", "notes"): slices.Concat(onOtherAccounts(shared), onOtherDatabases, onOtherViews()),
-			f.connect(user, "shop", "notes"):         onUnchosenMail(own[user.ID]),
-			f.connect(user, "mail"):                  {{asking("shop", "SELECT 1"), noDatabase}, {reading(own[user.ID]), "hello"}},
+			f.connect(user, "mail", "shop", "notes", "mixed"): slices.Concat(onOtherAccounts(shared), onOtherDatabases, onOtherViews()),
+			f.connect(user, "shop", "notes", "mixed"):         onUnchosenMail(own[user.ID]),
+			f.connect(user, "mail"):                           {{asking("shop", "SELECT 1"), noDatabase}, {reading(own[user.ID]), "hello"}},
 		}
 		for c, all := range attempts {
 			for _, a := range all {
@@ -68,6 +68,8 @@ func onOtherAccounts(shared string) []attempt {
 		{searching("-hello"), noMessages},
 		{searching("in:shared"), "no folder"},
 		{reading(shared), "no such message"},
+		{readingFile(shared, 1, 0), "no such message"},
+		{asking("mixed", "SELECT * FROM pg_roles"), "rows"},
 		{asking("shop", "SELECT * FROM pg_roles"), "bob@"},
 		{asking("mail", "SELECT * FROM pg_user"), "rows"},
 		{asking("shop", "SELECT * FROM pg_stat_activity"), `"rows":[]`},
@@ -75,8 +77,8 @@ func onOtherAccounts(shared string) []attempt {
 		{asking("shop", "SELECT run('SELECT max(subject) FROM mail.message')"), "SQLSTATE 42"},
 	}
 
-	for _, name := range []string{"mail", "shop", "notes"} {
-		for _, view := range []string{"mailbox", "message", "recipient", "header", "body", "thread", "search('order')"} {
+	for _, name := range []string{"mail", "mail.postgresql", "shop", "notes", "mixed"} {
+		for _, view := range []string{"me", "email", "my_email", "mailbox", "message", "recipient", "header", "body", "thread", "search('order')"} {
 			all = append(all, attempt{asking(name, "SELECT count(DISTINCT account) FROM mail."+view), one})
 		}
 		all = append(all,
@@ -93,7 +95,8 @@ var onOtherDatabases = []attempt{
 	{asking("payroll", "SELECT * FROM wage"), noDatabase},
 	{asking("absent", "SELECT 1"), noDatabase},
 	{asking("", "SELECT 1"), noDatabase},
-	{asking("mail.postgresql", "SELECT 1"), noDatabase},
+	{asking("mixed", "SELECT datname FROM pg_database"), `"rows":[["mixed"]]`},
+	{asking("mixed", "SELECT * FROM pragma_database_list"), "SQLSTATE 42501"},
 	{asking("shop", "SELECT * FROM payroll.public.wage"), "SQLSTATE"},
 	{asking("shop", "SELECT datname FROM pg_database"), `"rows":[["shop"]]`},
 	{asking("mail", "SELECT datname FROM pg_database"), `"rows":[["mail"]]`},
@@ -116,6 +119,9 @@ func onUnchosenMail(id string) []attempt {
 	return []attempt{
 		{searching("order"), noMail},
 		{reading(id), noMail},
+		{readingFile(id, 1, 0), noMail},
+		{asking("mail.postgresql", "SELECT 1"), noMail},
+		{asking("mixed", "SELECT * FROM mail.my_email"), noMail},
 		{describing("mail"), noMail},
 		{asking("mail", "SELECT * FROM message"), noMail},
 		{asking("shop", "SELECT * FROM customer JOIN mail.message ON from_address = email"), noMail},
@@ -149,6 +155,11 @@ var writes = map[string][]string{
 		"SET trivet.consistency = 'local'",
 		"TRUNCATE orders", "DROP TABLE orders", "NOTIFY a", "LISTEN a", "LOCK customer", "BEGIN",
 	},
+	"mixed": {
+		"WITH x AS (SELECT 1) DELETE FROM customer RETURNING id", "PRAGMA user_version = 1",
+		"SELECT nextval('customer_id_seq')", "SELECT setval('customer_id_seq', 9)", "SELECT pg_notify('a', 'b')",
+		"SELECT pg_advisory_lock(1)", "SELECT pg_sleep(0)", `SELECT "set_config"('a.b', 'c', false)`, "NOTIFY a",
+	},
 	"notes": {"DELETE FROM customer RETURNING id", "CREATE TABLE t (a)", "PRAGMA user_version = 1", "VACUUM", "ANALYZE"},
 	"mail":  {"UPDATE message SET seen = true", "DELETE FROM message", "SELECT set_config('a.b', 'c', true)"},
 }
@@ -160,7 +171,7 @@ func TestNoToolWrites(t *testing.T) {
 		CREATE FUNCTION configure() RETURNS text LANGUAGE plpgsql AS $$BEGIN RETURN set_config('a.b', 'c', true); END$$;
 		CREATE FUNCTION with_path() RETURNS int LANGUAGE plpgsql SET search_path = public AS 'BEGIN RETURN 1; END'`)
 	id := f.deliver(f.ann, "order", "hello")
-	c := f.connect(f.ann, "mail", "shop", "notes")
+	c := f.connect(f.ann, "mail", "shop", "notes", "mixed")
 	before := f.Engine().Machine().Applied()
 
 	c.expect(reading(id), `"unread":true`)
@@ -186,7 +197,7 @@ func TestNoToolWrites(t *testing.T) {
 func (f *fixture) expectRefusal(name, sql string) {
 	ctx := f.T.Context()
 	d, _ := f.DatabaseByName(ctx, name) // mail has no ID
-	user := storage.SQLUser{AccountID: f.ann.ID, Admin: true, Mail: true, Confined: true, ConfinedTo: d.ID}
+	user := storage.SQLUser{AccountID: f.ann.ID, Admin: true, Mail: true, Confined: true, ConfinedTo: d.ID, Translated: true}
 	session, err := f.OpenSQL(ctx, user, name, storage.ConsistencyLocal)
 	f.Must(err)
 	defer session.Close()

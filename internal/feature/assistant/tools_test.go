@@ -1,14 +1,19 @@
 package assistant
 
 import (
+	"archive/zip"
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"net/mail"
 	"strings"
 	"testing"
 
 	"trivet/internal/auth/oauth"
 	"trivet/internal/feature/assistant/state"
+	"trivet/internal/mail/compose"
 	"trivet/storage/storagetest"
 )
 
@@ -40,16 +45,19 @@ func TestResults(t *testing.T) {
 		asking("shop", "SELECT repeat('ä', 99999)"):                            {`ä…"`, cut, "substr"},
 		asking("shop", "SELECT repeat('a', 7000) FROM generate_series(1, 50)"): {"these 9 rows", cut},
 		asking("shop", "SELECT * FROM customers"):                              {"42P01", "describe_tables"},
-		{"query", queryInput{"shop", "SELECT 1", 1001}}:                        {"from 1 to 1000"},
+		{"query", queryInput{Database: "shop", SQL: "SELECT 1", Limit: 1001}}:  {"from 1 to 1000"},
 		{"query", struct{}{}}:                                                  {"missing", "sql"},
 
 		searching("hello from:pat to:me"):              {`"id":"` + first, `"preview":"hello"`, "/mail/search?q=hello", whole},
+		searching("from:(pat OR kim)"):                 {"not understood", "from:a OR from:b"},
+		searching("subject:(roof offer)"):              {"not understood"},
+		searching("hell*"):                             {`"id":"` + first},
 		searching("after:yesteryear"):                  {"not understood", "after:2026-05-01"},
 		{"search_mail", searchInput{"words", 3, 2}}:    {"offset 5", cut},
 		{"search_mail", searchInput{"words", 3, 7}}:    {whole},
 		{"search_mail", searchInput{"in:inbox", 3, 0}}: {"offset 3", cut},
 
-		reading(first):        {`"text":"hello`, "/mail/b/" + first, "has 11 messages; go on with offset 7", cut},
+		reading(first):        {`"text":"hello`, "/mail/b/" + first, "has 11 messages; go on with offset 8", cut},
 		reading(first + "99"): {"no such message"},
 
 		{"read_conversation", conversationInput{first, 11}}: {"below 11"},
@@ -58,6 +66,52 @@ func TestResults(t *testing.T) {
 			t.Errorf("%v has %d bytes, want about %d at most", in, len(got), maxResult)
 		}
 	}
+}
+
+func readingFile(id string, position, offset uint32) call {
+	return call{"read_attachment", attachmentInput{id, position, offset}}
+}
+
+func TestReadsWhatTheUserSees(t *testing.T) {
+	f := newFixture(t)
+	var workbook bytes.Buffer
+	archive := zip.NewWriter(&workbook)
+	cells, err := archive.Create("xl/sharedStrings.xml")
+	f.Must(err)
+	fmt.Fprint(cells, "<si><t>Window seat</t></si>")
+	f.Must(archive.Close())
+
+	m := compose.Message{From: mail.Address{Address: "air@example.net"}, Date: f.Clock.Now(), Body: compose.Mixed(
+		compose.Alternative(compose.Text("Your program cannot show this message."), compose.HTML("<p>Gate B12</p>")),
+		compose.Attachment("seats.xlsx", "application/octet-stream", compose.Data(workbook.Bytes())),
+		compose.Attachment("terms.txt", "text/plain", compose.Data([]byte(strings.Repeat("a", maxValue)+"end"))),
+		compose.Attachment("ticket.pdf", "application/pdf", compose.Data([]byte("%PDF"))))}
+	raw, err := m.Bytes()
+	f.Must(err)
+	f.MustDeliver(raw, f.bob)
+
+	id := fmt.Sprintf(idFormat, f.Inbox(f.bob).ID, 1)
+	c := f.connect(f.bob, "mail")
+	c.expect(reading(id), `"text":"Gate B12\n\n[Left out: the file \"seats.xlsx`)
+	c.expect(readingFile(id, 1, 0), `"text":"Window seat"`, `"truncated":false`)
+	c.expect(readingFile(id, 2, 0), "go on with offset 8000")
+	c.expect(readingFile(id, 2, maxValue), `"text":"end"`)
+	c.expect(readingFile(id, 2, 2*maxValue), "give an offset below")
+	c.expect(readingFile(id, 3, 0), "no text can be read")
+	c.expect(readingFile(id, 4, 0), "no attachment")
+}
+
+func TestOptionalArguments(t *testing.T) {
+	f := newFixture(t)
+	c := f.connect(f.bob, "mixed")
+	with := func(name string, value any) call {
+		return call{"query", map[string]any{"database": "mixed", "sql": "SELECT 1", name: value}}
+	}
+
+	c.expect(with("limit", nil), one)
+	c.expect(with("dialect", "postgresql"), "choose auto or sqlite")
+	c.expect(with("zone", "Moon"), "unknown time zone")
+	c.expect(asking("mixed", "PRAGMA table_info(customer)"), "email")
 }
 
 func TestRefusedRequests(t *testing.T) {

@@ -127,6 +127,39 @@ func TestQueryOnMailKeepsItsDialect(t *testing.T) {
 	f.later(1, 2)
 }
 
+func TestReadingOfAChangedQuery(t *testing.T) {
+	f := newFixture(t)
+	f.SetSQLTranslator(pgwire.New(pgwire.Config{Databases: f.Store}).Translate)
+	const lastMonth = "SELECT current_date - 30"
+	for _, step := range []struct {
+		level           int
+		name, zone      string
+		to              QueryChange
+		view, complaint string
+	}{
+		{autoLevel - 1, "Old", "UTC", QueryChange{SQL: lastMonth}, "", "upgrade all nodes"},
+		{autoLevel - 1, "Old", "UTC", QueryChange{SQL: "SELECT 1"}, "_zone=UTC", ""},
+		{autoLevel, "Old", "UTC", QueryChange{SQL: "SELECT 1"}, "_zone=UTC", ""},
+		{autoLevel, "Old", "CET", QueryChange{SQL: lastMonth}, "_dialect=auto&_zone=CET", "it runs in auto"},
+		{autoLevel, "Old", "CET", QueryChange{Dialect: "sqlite"}, "_dialect=sqlite&_zone=CET", "only the year"},
+		{autoLevel, "New", "UTC", QueryChange{"SELECT 1", "postgresql"}, "", "choose auto or sqlite"},
+		{autoLevel, "New", "UTC", QueryChange{SQL: "SELECT @name"}, "_dialect=sqlite&_zone=UTC", ""},
+	} {
+		f.SetLevel(step.level)
+		f.schedule.Name, f.schedule.Zone = step.name, step.zone
+		complaint, err := f.service.SetWithQuery(t.Context(), f.schedule, step.to, false)
+		if err != nil {
+			complaint = err.Error()
+		}
+
+		saved, err := f.service.saved(t.Context(), f.schedule.Key)
+		f.Must(err)
+		if saved.View != step.view || !strings.Contains(complaint, step.complaint) || step.complaint == "" && complaint != "" {
+			t.Errorf("got the view %q and %q, want %+v", saved.View, complaint, step)
+		}
+	}
+}
+
 func TestTableAndFile(t *testing.T) {
 	f := newFixture(t)
 	f.MustSQL(f.bob, "shop", "INSERT INTO item SELECT 'more', 1 FROM mail.help LIMIT 120")
