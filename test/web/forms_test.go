@@ -21,15 +21,15 @@ func TestBrowserSaveBar(t *testing.T) {
 	b.Shots("right-to-left")
 	b.Open("/admin/accounts/admin@" + domain)
 	save := browser.Click(".savebar .primary")
-	b.Do("change", chromedp.SetValue("[name=targets]", "nonsense"),
+	b.Do("change", chromedp.SetValue("textarea[name=targets]", "nonsense"),
 		browser.Click("[name=digest]"), chromedp.SetValue("[name=quota]", "500"))
 	b.Shots("savebar")
 	b.Do("be refused", save, chromedp.WaitVisible(".toast"),
-		chromedp.SetValue("[name=targets]", "ann@elsewhere.example"), save)
+		chromedp.SetValue("textarea[name=targets]", "ann@elsewhere.example"), save)
 	b.Until(`document.querySelector(".savebar").hidden`)
 	b.Text("of 500 MB")
 	b.Until(`document.querySelector("[name=digest]").defaultChecked &&
-		document.querySelector("[name=targets]").defaultValue.includes("ann@")`)
+		document.querySelector("textarea[name=targets]").defaultValue.includes("ann@")`)
 }
 
 // checkFormLayout measures rows, type and cards, in both writing directions.

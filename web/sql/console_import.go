@@ -62,8 +62,7 @@ func (c *Console) reportImport(w http.ResponseWriter, r *http.Request, v *web.Vi
 	l := cmp.Or(p.File.Layout, &sheet.Layout{})
 	previewed := p.Form.Has("review") && p.File.oneTable()
 	if previewed && l.Invalid() == 0 && copied.Already == 0 {
-		table := url.Values{keyTable: {p.Table}, keyImported: {strconv.FormatInt(copied.Rows, 10)}}
-		http.Redirect(w, r, "/sql/"+p.Name+"?"+table.Encode(), http.StatusSeeOther)
+		http.Redirect(w, r, fmt.Sprintf("%s&%s=%d", tableURL(v, p.Name, p.Table), keyImported, copied.Rows), http.StatusSeeOther)
 		return nil
 	}
 
@@ -82,9 +81,6 @@ func (c *Console) reportImport(w http.ResponseWriter, r *http.Request, v *web.Vi
 	http.Redirect(w, r, "/sql/"+p.Name+"/files?"+back.Encode(), http.StatusSeeOther)
 	return nil
 }
-
-// keyImported tells the page of a table how many rows were imported.
-const keyImported = "_imported"
 
 // noteImport records an import in the journal.
 func (c *Console) noteImport(v *web.Visit, database string, err error) {
