@@ -217,7 +217,7 @@ func TestBrowserFetchWithPinnedCertificate(t *testing.T) {
 	b.Open(harness.MovingPage)
 	connect("Start import", "moving-certificate")
 	b.Text("Found 1: 1 imported")
-	b.Follow("Manage other accounts")
+	b.Follow("Mail from other accounts")
 	b.Text("Add an account")
 	connect("Connect", "fetching-certificate")
 	b.Text("Messages fetched: 1.")

@@ -230,7 +230,7 @@ func (s consoleShop) importSheet() {
 	s.Text("serial number for a date")
 	s.Shots("console-import")
 	s.Do("confirm", chromedp.SetValue("#column-2", "date-serial"), browser.Click(".review button"))
-	s.Text("Imported: 1 table")
+	s.Text("Rows imported: 1.")
 	s.expect("SELECT pg_typeof(day), pg_typeof(at), due + 1 FROM sales", "[[date timestamp without time zone 2026-03-15]]")
 }
 

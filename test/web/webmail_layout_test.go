@@ -73,7 +73,7 @@ func checkMailLayout(w mailWindow) {
 		`$(".live") && box(".mail").height === 40 && !$(".reading").checkVisibility()`,
 		`getComputedStyle($(".mail:not(.unseen) .subject")).fontWeight === "400"`,
 		`beginsRight(".subject") && beginsRight(".from bdi") && inside(".date", ".list")`,
-		`inside(".deep0 .name", ".side")`,
+		`inside("[data-command^=WWW] .name", ".side")`,
 		`follow("Newsletter")`, `Math.abs($("iframe").clientHeight - 2041) <= 1`,
 		`$("iframe").contentDocument === null`,
 		`follow("Short")`, `Math.abs($("iframe").clientHeight - 26) <= 1`,

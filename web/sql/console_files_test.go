@@ -110,7 +110,11 @@ func TestISODatesStayTextForPrograms(t *testing.T) {
 	defer session.Close()
 
 	for want, form := range map[string]url.Values{"TEXT": {}, "DATE": {"review": {""}}} {
-		l, err := (&filesPage{Form: form}).layout(t.Context(), session, file)
+		p := &filesPage{Form: form}
+		l, err := p.layout(t.Context(), session, file)
+		if errors.Is(err, errReview) {
+			l, err = p.Review.Layout, nil
+		}
 		if err != nil || l.Columns[0].Type != want {
 			t.Errorf("%v: %+v, %v; want %s", form, l, err, want)
 		}

@@ -122,7 +122,7 @@ export function edit(host) {
     if (!paper.isConnected) return document.removeEventListener("selectionchange", state);
     const selection = getSelection();
     if (paper.contains(selection.anchorNode)) caret = selection.getRangeAt(0).cloneRange();
-    tools.querySelector(".cells").hidden = !cell();
+    tools.querySelector(".cells").hidden = !cell() || !!around("table").querySelector("[rowspan]:not([rowspan='1']), [colspan]:not([colspan='1'])"); // they would shift merged cells
     for (const b of tools.querySelectorAll("[aria-pressed]")) b.setAttribute("aria-pressed", b.value === "quote" ? !!quoted() : document.queryCommandState(b.value));
   }
   document.addEventListener("selectionchange", state);
