@@ -96,6 +96,7 @@ const mostWarnings = 10
 
 // warnings returns the problems among some findings, the worst first.
 func (c *call) warnings(found findings) (all []warning) {
+	found = found.withOneAboutDNS()
 	found.sort()
 	for _, f := range found[:found.Bad()] {
 		subject := c.Say(f.Texts.Check)
@@ -113,6 +114,18 @@ func (c *call) warnings(found findings) (all []warning) {
 		all = append(all[:mostWarnings], warning{Text: more, Path: "/admin/health"})
 	}
 	return all
+}
+
+// withOneAboutDNS leaves out the warnings about lookups while the resolver fails. Health lists them all.
+func (all findings) withOneAboutDNS() findings {
+	if !slices.ContainsFunc(all, func(f finding) bool { return f.Texts.Advice.Key == "finding.resolver-advice" }) {
+		return all
+	}
+
+	needsDNS := warnsOf("finding.dns-silent", "finding.port25-untried", "finding.records-wrong")
+	return slices.DeleteFunc(all, func(f finding) bool {
+		return needsDNS(f) || f.Status == "warn" && strings.Contains(f.Texts.Found.String(), "lookup ") // a net.DNSError
+	})
 }
 
 type healthPage struct {

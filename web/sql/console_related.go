@@ -40,7 +40,7 @@ func (g *grid) valuesOf(row []storage.SQLValue, names []string) (values []storag
 
 // rowsWith returns the query for the rows of a table in which columns have values.
 func (e *execution) rowsWith(table string, columns []string, values []storage.SQLValue) query {
-	q := query{Database: e.Database, Dialect: e.Dialect, postgreSQL: e.postgreSQL, Params: map[string]string{}}
+	q := query{Database: e.Database, Reading: e.Reading, postgreSQL: e.postgreSQL, Params: map[string]string{}}
 	var conditions []string
 	for i, column := range columns {
 		name := "value"
@@ -120,8 +120,8 @@ func (e *execution) nameKeys(ctx context.Context, g *grid, at int, c *column) {
 
 // names returns the captions of the rows that keys refer to, indexed by the key as text.
 func (e *execution) names(ctx context.Context, c *column, keys []storage.SQLValue) map[string]string {
-	to := e.schema.named(c.ToTable)
-	if c.ToColumn == "" || to == nil || to.caption() == nil || strings.EqualFold(to.caption().Name, c.ToColumn) {
+	to := e.captioned(c)
+	if to == nil {
 		return nil
 	}
 

@@ -6,6 +6,7 @@ import { Drafts } from "asset:sql-drafts.js";
 import { historyMenu, remember } from "asset:sql-history.js";
 import { statementAt, statementsOf, tokenize } from "asset:sql-lexer.js";
 import { Offers } from "asset:sql-offers.js";
+import { Undo } from "asset:sql-undo.js";
 
 /** @typedef {import("./sql-lexer.js").Token} Token */
 
@@ -36,6 +37,7 @@ class Editor {
     this.restore();
     this.paint();
     this.listen();
+    new Undo(this.field, () => this.drafts.current.id);
     new Offers(this.field, this.paper, () => this.dialect);
   }
 
@@ -129,7 +131,7 @@ class Editor {
   /** restore puts the rest of the draft around the page's statement. */
   restore() {
     const { text, sql, sent, dialect } = this.drafts.current;
-    if (dialect && !sql) this.form._dialect.value = dialect;
+    if (dialect && !sql && this.form._dialect) this.form._dialect.value = dialect;
     this.field.value = text;
     this.grow(8);
 
