@@ -303,7 +303,7 @@ func TestTwoClustersAfterARecovery(t *testing.T) {
 	c.third.Start()
 
 	c.awaitAlert(c.third, "node "+c.host(c.sick), "runs in another cluster")
-	c.awaitAlert(c.sick, "two clusters", c.net.Addr(c.place(c.peer)))
+	c.awaitAlert(c.sick, "two clusters", "still runs at "+harness.Subnet)
 	for _, n := range c.Nodes {
 		n.Wait("still serving", n.Ready)
 	}
