@@ -19,6 +19,7 @@ import (
 	"trivet/node/config"
 	"trivet/node/manage"
 	"trivet/node/transfer"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -261,5 +262,22 @@ func (s *sqlShell) runNamedQuery(ctx context.Context, name string, set []string)
 	if err != nil {
 		return err
 	}
+	if address, given := values["account"]; given {
+		if err := s.checkAccount(ctx, address); err != nil {
+			return err
+		}
+	}
 	return s.run(ctx, sql)
+}
+
+// checkAccount refuses an address whose mail the session cannot ask about, which would look like an empty mailbox.
+func (s *sqlShell) checkAccount(ctx context.Context, address string) error {
+	found, err := s.conn.Exec(ctx, "SELECT 1 FROM account WHERE address = lower("+syntax.QuoteText(address)+")").ReadAll()
+	if err != nil {
+		return s.explain(err)
+	}
+	if len(found[0].Rows) == 0 {
+		return fmt.Errorf("you can read no account %q; 'trivet account list' has the addresses", address)
+	}
+	return nil
 }

@@ -231,6 +231,7 @@ func (n mailOffice) checkNothingWasAudited() {
 }
 
 func (n mailOffice) checkShell() {
+	n.Refuses("sql --query writers --set account=nobody@"+domain, "no account")
 	for name, want := range truthsOfMail(n.mail["bob"], nil) {
 		args := []string{"sql", "--query", name, "--set", "account=Bob@" + domain}
 		for parameter, value := range n.queries[name].arguments() {

@@ -136,10 +136,10 @@ func timeText(t calendar.Time) string {
 	switch {
 	case t.IsZero():
 		return ""
-	case t.Date:
-		return t.Wall.Format(time.DateOnly)
+	case t.Floating():
+		return strings.TrimSpace(strings.TrimSuffix(t.Wall.Format("2006-01-02 15:04"), " 00:00") + " " + t.TZID)
 	}
-	return t.In(time.UTC).UTC().Format("2006-01-02 15:04 UTC")
+	return t.In(time.UTC).Format("2006-01-02 15:04 UTC")
 }
 
 // String returns the text, followed by the notes.
