@@ -57,7 +57,7 @@ func TestResults(t *testing.T) {
 		{"search_mail", searchInput{"words", 3, 7}}:    {whole},
 		{"search_mail", searchInput{"in:inbox", 3, 0}}: {"offset 3", cut},
 
-		reading(first):        {`"text":"hello`, "/mail/b/" + first, "has 11 messages; go on with offset 8", cut},
+		reading(first):        {`"text":"hello`, "/mail/b/" + first, "has 11 messages; go on with offset 7", cut},
 		reading(first + "99"): {"no such message"},
 
 		{"read_conversation", conversationInput{first, 11}}: {"below 11"},

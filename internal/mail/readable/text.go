@@ -63,11 +63,11 @@ func (w *writer) raw(p *message.Part) io.Reader {
 
 func (w *writer) room() int { return max(MaxText-w.out.Len(), 0) }
 
-// add appends a paragraph, as far as it fits.
+// add appends a paragraph, as far as it fits. Its white space stays, so a plain message is returned unchanged.
 func (w *writer) add(text string) {
 	w.cut = w.cut || len(text) > w.room()
-	text = strings.ReplaceAll(textutil.Truncate(text, w.room()), "\r\n", "\n")
-	if text = strings.TrimSpace(text); text != "" {
+	text = textutil.Truncate(text, w.room())
+	if strings.TrimSpace(text) != "" {
 		w.out.WriteString(text + "\n\n")
 	}
 }
@@ -145,7 +145,7 @@ func timeText(t calendar.Time) string {
 // String returns the text, followed by the notes.
 func (w *writer) String() string {
 	var notes strings.Builder
-	note := func(format string, args ...any) { fmt.Fprintf(&notes, "[Left out: "+format+"]\n", args...) }
+	note := func(format string, args ...any) { fmt.Fprintf(&notes, "[Left out: "+format+"]\n\n", args...) }
 	if w.cut {
 		note("the rest of the text")
 	}
@@ -160,5 +160,5 @@ func (w *writer) String() string {
 	if more := len(w.files) - maxNamedFiles; more > 0 {
 		note("further files: %d", more)
 	}
-	return strings.ToValidUTF8(strings.TrimSpace(w.out.String()+notes.String()), "\ufffd")
+	return strings.ToValidUTF8(strings.TrimSuffix(w.out.String()+notes.String(), "\n\n"), "\ufffd")
 }

@@ -21,7 +21,8 @@ func multipart(subtype string, parts ...string) string {
 var texts = []struct{ raw, want string }{
 	{multipart("alternative", plainPart+"Your program cannot show this.", htmlPart+"<p>Gate B12</p>"), "Gate B12"},
 	{multipart("alternative", plainPart+"\n", htmlPart+"Room 12"), "Room 12"},
-	{multipart("mixed", htmlPart+"<p>Thursday</p>", plainPart+"-- \nThe choir"), "Thursday\n\n-- \nThe choir"},
+	{multipart("mixed", htmlPart+"<p>Thursday</p>", plainPart+"-- \nThe choir"), "Thursday\n\n-- \r\nThe choir"},
+	{plainPart + " Hello\n", " Hello\r\n"},
 	{htmlPart + `<a href="https://far.test/77">Follow <b>it</b></a> <a href="https://far.test">https://far.test</a>`,
 		"Follow it <https://far.test/77> https://far.test"},
 	{htmlPart + `<div style="DISPLAY: none !important"><div>no</div>no</div>yes`, "yes" + hidden},
