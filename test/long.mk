@@ -118,7 +118,8 @@ sqlbig: build ## load, update and index a table of TRIVET_SQL_MB (2000) on three
 schedules: build ## compare 5,000 generated schedules of transactions with PostgreSQL
 	TRIVET_SCHEDULES=$${TRIVET_SCHEDULES:-5000} $(LONG) '^TestSchedulesBesidePostgreSQL$$' ./test/sql
 
-sqlforms: build ## send all recorded and 25,000 generated statements in forms that must not change their answers
+sqlforms: build ## send all recorded and 25,000 generated statements in forms that must not change their answers; compare 20,000 nestings and files of COPY
+	$(LONG) '^Test(Nestings|Copy)BesidePostgreSQL$$' ./pgsql
 	$(LONG) '^TestFormsKeepAnswers$$' ./test/sql
 
 sqllogic: build ## compare with a plain SQLite: the sqllogictest files in TRIVET_SQLLOGIC if it is set, and 100 made-up databases

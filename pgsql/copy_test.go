@@ -1,0 +1,97 @@
+package pgsql_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/postgres"
+	"trivet/internal/testkit/seeds"
+	"trivet/internal/testkit/sqlscript"
+)
+
+// savedFile returns a COPY, and a file for it as an editor or a spreadsheet may have saved it.
+func savedFile(r *rand.Rand) (statement, file string) {
+	pick := func(from ...string) string { return from[r.IntN(len(from))] }
+	rarely := func(usual string, others ...string) string {
+		if r.IntN(8) > 0 {
+			return usual
+		}
+		return pick(others...)
+	}
+
+	columns := pick("a", "a,b", "a,b", "b,a")
+	delimiter := pick(",", ";", "\t")
+	options := "DELIMITER '" + delimiter + "'" + rarely("", ", NULL 'NULL'", ", NULL ''") +
+		pick("", "", ", ENCODING 'WIN1252'", ", ENCODING 'latin1'")
+	fields := []string{"Ann", "", " x ", "Zoë", "NULL", `\N`, `C:\temp`, `""`, `"NULL"`, `"say ""hi"""`}
+	odd := []string{"caf\xe9", "\x80 5", "\x81", "a\x00", `5" disk`, `\.`, `a\`, `\101\x41\u0041`, `\351`, "\x1a", `"a\"b"`}
+	if r.IntN(3) > 0 {
+		options += ", FORMAT csv" + pick("", "", ", FORCE_NULL (a)") + rarely("", `, ESCAPE '\'`, `, QUOTE ''''`)
+		fields = append(fields, "\"two\nlines\"", "\"two\r\nlines\"", "\"two\rlines\"", `"a`+delimiter+`b"`, ` "a" b`)
+	}
+
+	end := pick("\n", "\r\n", "\r")
+	file = rarely("", "\ufeff")
+	if r.IntN(2) == 0 {
+		options += ", HEADER " + rarely("true", "match")
+		file += strings.ReplaceAll(columns, ",", delimiter) + end
+	}
+	for range r.IntN(4) {
+		var row []string
+		for range strings.SplitSeq(columns, ",") {
+			row = append(row, rarely(pick(fields...), odd...))
+		}
+		file += strings.Join(row, delimiter) + rarely(end, "\n", "\r\n", "\r", end+end, delimiter+end)
+	}
+	return "COPY t (" + columns + ") FROM STDIN (" + options + ")", rarely(file, strings.TrimSuffix(file, end))
+}
+
+// TestCopyBesidePostgreSQL wants the same rows from a file, or an error from both. Trivet may also refuse an end
+// marker within a line of the text format, at which PostgreSQL 15 cuts the line.
+func TestCopyBesidePostgreSQL(t *testing.T) {
+	need.FullRun(t)
+	t.Parallel()
+
+	peer := connect(t, postgres.Start(t).Address)
+	conn := connect(t, startTrivetIn(t, "postgresql"))
+	const table = "CREATE TABLE t (a text, b text)"
+	ask(t, peer, table)
+	ask(t, conn, table)
+
+	r := seeds.Rand(0)
+	loaded := 0
+	for range generated() {
+		statement, file := savedFile(r)
+		got, refusal := load(t, conn, statement, file)
+		want, _ := load(t, peer, statement, file)
+
+		if refusal == nil {
+			loaded++
+		} else if strings.Contains(refusal.Error(), "end marker") && strings.Contains(file, `\.`) && !strings.Contains(statement, "csv") {
+			continue
+		}
+		if got != want {
+			t.Errorf("%s %q\n got %q (%v)\nwant %q", statement, file, got, refusal, want)
+		}
+	}
+	if loaded < generated()/2 {
+		t.Errorf("%d of %d files were loaded, want half", loaded, generated())
+	}
+}
+
+// load returns the rows that a COPY stores, or the class of its error.
+func load(t *testing.T, conn *pgconn.PgConn, statement, file string) (string, error) {
+	ask(t, conn, "BEGIN")
+	defer ask(t, conn, "ROLLBACK")
+
+	tag, err := conn.CopyFrom(t.Context(), strings.NewReader(file), statement)
+	if err != nil {
+		return "class " + sqlscript.Failure(err).State()[:2], err
+	}
+	return fmt.Sprint(tag, rowsOf(t, conn, "SELECT a, a IS NULL, b, b IS NULL FROM t")), nil
+}
