@@ -1,7 +1,6 @@
 package pgwire
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -13,8 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"trivet/pgsql"
 	"trivet/pgsql/bind"
-	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 	"trivet/storage"
 	"trivet/storage/database"
@@ -99,7 +98,12 @@ func (s *copySink) write(row []storage.SQLValue) error {
 	}
 
 	s.buffer.WriteByte('\n')
-	s.session.send(&pgproto3.CopyData{Data: s.buffer.Bytes()})
+	line, err := s.c.encode(s.buffer.Bytes())
+	if err != nil {
+		return err
+	}
+
+	s.session.send(&pgproto3.CopyData{Data: line})
 	return s.session.flushIfFull(s.buffer.Len())
 }
 
@@ -204,6 +208,9 @@ func (d *copyData) Read(into []byte) (int, error) {
 func (s *session) copyIn(ctx context.Context, c *copyCommand) (count int64, err error) {
 	e := s.executorFor(ctx)
 	rows, err := c.newBatch(e)
+	if err == nil {
+		err = c.checkForced(rows.columns)
+	}
 	if err == nil && s.sql.Status() == database.TxIdle {
 		err = e.do("BEGIN")
 		defer func() { err = e.end(err) }()
@@ -246,6 +253,16 @@ func (c *copyCommand) insertAll(rows *batch, data io.Reader) (count int64, err e
 	return count, nil
 }
 
+// checkForced refuses a column of FORCE_NULL that is not copied.
+func (c *copyCommand) checkForced(columns []bind.Column) error {
+	for _, name := range c.forceNull {
+		if !slices.ContainsFunc(columns, func(column bind.Column) bool { return strings.EqualFold(column.Name, name) }) {
+			return pgsql.Errorf("42P10", "FORCE_NULL column %q not referenced by COPY", name)
+		}
+	}
+	return nil
+}
+
 // checkHeader compares the first row with the columns, for HEADER MATCH.
 func (c *copyCommand) checkHeader(row []storage.SQLValue, columns []bind.Column) error {
 	named := func(v storage.SQLValue, column bind.Column) bool {
@@ -258,49 +275,4 @@ func (c *copyCommand) checkHeader(row []storage.SQLValue, columns []bind.Column)
 
 	return &storage.SQLError{State: "22P04", Hint: "list the columns after the table name, in the header's order",
 		Message: fmt.Sprintf("the header %.60q does not match the columns", row)}
-}
-
-// appendFields cuts a line of the text format at the delimiters that no backslash escapes.
-func appendFields(fields []string, line string, delimiter byte) []string {
-	start := 0
-	for i := 0; i < len(line); i++ {
-		if line[i] == '\\' {
-			i++
-		} else if line[i] == delimiter {
-			fields = append(fields, line[start:i])
-			start = i + 1
-		}
-	}
-	return append(fields, line[start:])
-}
-
-// maxCopyLine limits a row of COPY, in bytes.
-const maxCopyLine = 32 << 20
-
-// textRows returns a function that reads a row, which is valid until the next call.
-func (c *copyCommand) textRows(r io.Reader) func() ([]storage.SQLValue, error) {
-	lines := bufio.NewScanner(r)
-	lines.Buffer(make([]byte, 64<<10), maxCopyLine)
-
-	var fields []string
-	var row []storage.SQLValue
-	return func() ([]storage.SQLValue, error) {
-		if !lines.Scan() || string(lines.Bytes()) == `\.` {
-			if err := lines.Err(); err != nil {
-				return nil, err
-			}
-			return nil, io.EOF
-		}
-
-		fields = appendFields(fields[:0], lines.Text(), c.delimiter)
-		row = row[:0]
-		for _, field := range fields {
-			if field == c.null {
-				row = append(row, nil)
-				continue
-			}
-			row = append(row, syntax.Unescape(field))
-		}
-		return row, nil
-	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/encoding/charmap"
+
 	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
@@ -23,7 +25,9 @@ type copyCommand struct {
 	quote      byte // of CSV
 	escape     byte // of a quote in CSV
 	null       string
-	forceQuote []string // columns that are always quoted (FORCE_QUOTE); *: all
+	forceQuote []string         // columns that are always quoted (FORCE_QUOTE); *: all
+	forceNull  []string         // columns in which a quoted field can be NULL
+	encoding   *charmap.Charmap // nil: UTF-8
 }
 
 var errCopySyntax = &storage.SQLError{State: "42601", Message: "this form of COPY is not supported",
@@ -91,11 +95,12 @@ func parseCopy(s syntax.Statement) (*copyCommand, error) {
 }
 
 // copyOptions lists the keywords that begin a COPY option.
-var copyOptions = []string{"FORMAT", "CSV", "HEADER", "DELIMITER", "NULL", "BINARY", "QUOTE", "ESCAPE", "ENCODING", "FREEZE", "FORCE_QUOTE"}
+var copyOptions = []string{"FORMAT", "CSV", "HEADER", "DELIMITER", "NULL", "BINARY", "QUOTE", "ESCAPE", "ENCODING", "FREEZE", "FORCE_QUOTE", "FORCE_NULL"}
 
 // options sets the options that follow STDIN or STDOUT. It drops punctuation, so that one loop reads both
 // the list in parentheses and the older syntax.
 func (c *copyCommand) options(tokens []syntax.Token) error {
+	written := tokens
 	tokens = slices.DeleteFunc(slices.Clone(tokens), func(t syntax.Token) bool {
 		return t.Text == "(" || t.Text == ")" || t.Text == "," || t.Is("WITH") || t.Is("AS")
 	})
@@ -146,8 +151,8 @@ func (c *copyCommand) options(tokens []syntax.Token) error {
 			}
 			i++
 		case "ENCODING":
-			if up := strings.ToUpper(strings.ReplaceAll(value, "-", "")); up != "UTF8" && up != "UNICODE" && up != "SQL_ASCII" {
-				return &storage.SQLError{State: "0A000", Message: "COPY supports only the encoding UTF8"}
+			if err := c.setEncoding(value); err != nil {
+				return err
 			}
 			i++
 		case "FREEZE":
@@ -155,17 +160,19 @@ func (c *copyCommand) options(tokens []syntax.Token) error {
 				i++
 			}
 		case "FORCE_QUOTE":
-			for ; i+1 < len(tokens) &&
-				(tokens[i+1].Kind == syntax.Quoted || tokens[i+1].Text == "*" ||
-					tokens[i+1].Kind == syntax.Word &&
-						!slices.Contains(copyOptions, strings.ToUpper(tokens[i+1].Text))); i++ {
-				c.forceQuote = append(c.forceQuote, strings.ToLower(tokens[i+1].Value()))
-			}
+			c.forceQuote = columnsAfter(tokens[i], written)
+			i += len(c.forceQuote)
+		case "FORCE_NULL":
+			c.forceNull = columnsAfter(tokens[i], written)
+			i += len(c.forceNull)
 		default:
 			return errCopySyntax
 		}
 	}
 
+	if c.forceNull != nil && (!c.csv || !c.in) {
+		return &storage.SQLError{State: "0A000", Message: "FORCE_NULL is only for COPY FROM with FORMAT csv"}
+	}
 	if c.csv {
 		c.delimiter = ','
 		c.null = ""
@@ -185,4 +192,20 @@ func (c *copyCommand) options(tokens []syntax.Token) error {
 		c.null = *null
 	}
 	return nil
+}
+
+// columnsAfter returns the names that follow an option among tokens, in lower case.
+func columnsAfter(option syntax.Token, tokens []syntax.Token) (names []string) {
+	isEnclosed := false
+	for _, t := range tokens[slices.Index(tokens, option)+1:] {
+		switch {
+		case t.Is(")"), !isEnclosed && slices.ContainsFunc(copyOptions, t.Is):
+			return names
+		case t.Is("("):
+			isEnclosed = true
+		case !t.Is(","):
+			names = append(names, strings.ToLower(t.Value()))
+		}
+	}
+	return names
 }

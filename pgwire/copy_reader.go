@@ -37,17 +37,13 @@ type chunk struct {
 }
 
 func (c *copyCommand) newReader(s *session, columns []bind.Column, data io.Reader) *copyReader {
-	r, in := &copyReader{copyCommand: c, columns: columns}, bufio.NewReaderSize(data, 64<<10)
-	switch {
-	case c.binary:
-		r.next = binaryRows(in, columns)
+	r := &copyReader{copyCommand: c, columns: columns}
+	if c.binary {
+		r.next = binaryRows(bufio.NewReaderSize(data, 64<<10), columns)
 		return r
-	case c.csv:
-		r.next = c.csvRows(in)
-	default:
-		r.next = c.textRows(in)
 	}
 
+	r.next = c.newLineReader(data, columns).next
 	for _, column := range columns {
 		r.parsers = append(r.parsers, s.fieldParser(column.Type))
 	}
