@@ -2,8 +2,11 @@ package pgfunc
 
 import (
 	"hash/crc32"
+	"iter"
+	"math"
 	"regexp"
 	resyntax "regexp/syntax"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"unicode/utf8"
@@ -30,15 +33,15 @@ var patterns = []entry{
 	inline("~*(text, text) bool; ~*(bpchar, text) bool; ~(citext, text) bool",
 		"pg_regexp_like_text_text_text($1, $2, 'i')"),
 	searching("regexp_like(text, text, text='') bool", 2, func(a Args, p *Pattern) any {
-		if p.words != nil {
-			return p.matches(a.text(0), false) != nil
+		if p.machine.exactWords {
+			return p.first(a.text(0)) != nil
 		}
 		return p.MatchString(a.text(0))
 	}),
 	inline("substring(text, text) text", "pg_element(pg_regexp_match_text_text_text($*, ''), 1)"),
 	searching("regexp_match(text, text, text='') text[]", 2, func(a Args, p *Pattern) any {
-		if found := p.matches(a.text(0), false); found != nil {
-			return groups(a.text(0), found[0])
+		if found := p.first(a.text(0)); found != nil {
+			return groups(a.text(0), found)
 		}
 		return nil
 	}),
@@ -46,6 +49,7 @@ var patterns = []entry{
 		var all []any
 		for _, found := range p.find(a.text(0), strings.Contains(a.text(2), "g")) {
 			all = append(all, types.ArrayOf(groups(a.text(0), found)))
+			bound(len(all), types.MaxElements)
 		}
 		return all
 	}).as(Set),
@@ -53,7 +57,11 @@ var patterns = []entry{
 	inline("regexp_split_to_table(text, text, text='') text",
 		"pg_regexp_split_to_array_text_text_text($1, $2, $3)").as(Set),
 	searching("regexp_count(text, text, int4=1, text='') int4", 3, func(a Args, p *Pattern) any {
-		return len(p.find(a.text(0)[a.start(2):], true))
+		found := 0
+		for range p.matches(a.text(0)[a.start(2):], true) {
+			found++
+		}
+		return found
 	}),
 	searching("regexp_substr(text, text, int4=1, int4=1, text='', int4=0) text", 4,
 		func(a Args, p *Pattern) any {
@@ -88,6 +96,7 @@ var patterns = []entry{
 func searching(signature string, flags int, call func(Args, *Pattern) any) entry {
 	many := !strings.Contains(signature, "_like(") && !strings.Contains(signature, "_match(")
 	global := strings.Contains(signature, "_matches(") || strings.Contains(signature, "_replace(")
+	perElement := 32 * count(strings.HasSuffix(signature, "[]"))
 	return define(signature, func(a Args) any {
 		if !global && strings.Contains(a.text(flags), "g") {
 			fail("22023", `this function does not support the "global" option`)
@@ -95,12 +104,12 @@ func searching(signature string, flags int, call func(Args, *Pattern) any) entry
 		return call(a, a.pattern(flags, len(a.text(0))))
 	}).needs(func(a Args) int {
 		p, size := a.pattern(flags, 0), len(a.text(0))
-		matches := 1
+		held, matches := 1, 1
 		if many {
-			matches = p.mostMatches(size)
+			held, matches = p.quickMatches(size), size+1
 		}
 		groups := 1 + p.NumSubexp() + strings.Count(a.text(2), `\`)
-		return p.Memory() + matches*(128+64*groups) + built(size*groups+matches*len(a.text(2)))
+		return p.Memory() + held*(128+64*groups) + built(size*groups+matches*(perElement+len(a.text(2))))
 	})
 }
 
@@ -172,9 +181,9 @@ func translatePart(part string) string {
 // Pattern is a compiled regular expression.
 type Pattern struct {
 	*regexp.Regexp
-	Cost  int // work per input byte
-	key   string
-	words *wordMatcher // if set, it finds the matches
+	Cost    int // work per input byte
+	key     string
+	machine *machine
 }
 
 // Memory returns the bytes that the matcher needs.
@@ -207,9 +216,7 @@ func cached(key string, bytes int, translate func() translated) *Pattern {
 		bound(size, maxProgram)
 		// Each step may copy the positions of all groups.
 		p = &Pattern{Regexp: pgsql.Must(regexp.Compile(t.source)), Cost: size * (1 + tree.MaxCap()/16), key: key}
-		if t.exactWords {
-			p.words = &wordMatcher{program, p.NumSubexp() + 1, t.longest}
-		}
+		p.machine = &machine{program, p.NumSubexp() + 1, t.longest, t.exactWords}
 		if t.longest {
 			p.Longest()
 		}
@@ -239,32 +246,41 @@ func repeated(tree *resyntax.Regexp) (size int) {
 	return size
 }
 
-// mostMatches limits the matches in so many bytes, each of which may have to look at all of them.
-func (p *Pattern) mostMatches(bytes int) int {
+// quickMatches limits the matches in so many bytes that package regexp may find. It does not count its work, and
+// each match may have to look at all bytes.
+func (p *Pattern) quickMatches(bytes int) int {
 	return min(maxWork/(bytes+1)/(1+p.Cost/16), bytes, types.MaxElements) + 1
 }
 
 // find is like matches, for callers that may copy the text of each group.
-func (p *Pattern) find(text string, all bool) [][]int {
+func (p *Pattern) find(text string, all bool) iter.Seq2[int, []int] {
 	if all {
 		bound(len(text)*p.NumSubexp(), maxResult)
 	}
 	return p.matches(text, all)
 }
 
-// matches returns the positions of the first match, or of all.
-func (p *Pattern) matches(text string, all bool) [][]int {
-	findAll := p.FindAllStringSubmatchIndex
-	if p.words != nil {
-		findAll = p.words.findAll
+// first returns the positions of the first match, or nil.
+func (p *Pattern) first(text string) []int {
+	if p.machine.exactWords {
+		return p.machine.search(text, math.MaxInt).find(0) // [cached] has limited one pass
+	}
+	return p.FindStringSubmatchIndex(text)
+}
+
+// matches yields the number and the positions of the first match, or of all.
+func (p *Pattern) matches(text string, all bool) iter.Seq2[int, []int] {
+	if !all {
+		first := p.first(text)
+		return slices.All([][]int{first}[:count(first != nil)])
 	}
 
-	if !all {
-		return findAll(text, 1)
+	if most := p.quickMatches(len(text)); !p.machine.exactWords {
+		if found := p.FindAllStringSubmatchIndex(text, most+1); len(found) <= most {
+			return slices.All(found)
+		}
 	}
-	found := findAll(text, p.mostMatches(len(text))+1)
-	bound(len(found), p.mostMatches(len(text)))
-	return found
+	return p.machine.search(text, maxWork).all
 }
 
 // nth returns the position of a group in the match that arguments 2 and 3 choose, or -1.
@@ -273,12 +289,12 @@ func (p *Pattern) nth(a Args, group int) (from, to int) {
 		fail("22023", "the number of a match must be positive, and that of a group not negative")
 	}
 	start := a.start(2)
-	found := p.find(a.text(0)[start:], a.int(3) > 1)
-	if a.int(3) > len(found) || group > p.NumSubexp() || found[a.int(3)-1][2*group] < 0 {
-		return -1, -1
+	for i, match := range p.find(a.text(0)[start:], a.int(3) > 1) {
+		if i+1 == a.int(3) && group <= p.NumSubexp() && match[2*group] >= 0 {
+			return start + match[2*group], start + match[2*group+1]
+		}
 	}
-	match := found[a.int(3)-1]
-	return start + match[2*group], start + match[2*group+1]
+	return -1, -1
 }
 
 // groups returns the texts of a match's groups, or of the whole match if there are none.
@@ -299,6 +315,7 @@ func splitByPattern(a Args, p *Pattern) any {
 	for _, match := range p.find(text, true) {
 		if match[0] < len(text) && match[1] > done {
 			parts, done = append(parts, text[done:match[0]]), match[1]
+			bound(len(parts), types.MaxElements)
 		}
 	}
 	return append(parts, text[done:])

@@ -10,8 +10,8 @@ import (
 	"trivet/internal/base/lazyregexp"
 )
 
-// Package regexp knows only ASCII words, and cannot tell their beginnings from their ends. This file
-// runs the programs of patterns with word boundaries itself.
+// Package regexp knows only ASCII words, cannot tell their beginnings from their ends, and does not count its
+// work. This file runs the programs of patterns with word boundaries, or with very many matches, itself.
 
 // ExactWords is a prefix that gives a pattern PostgreSQL's word boundaries. Without it they are those of
 // package regexp, whose results indexes have stored. To earlier releases it is an empty group.
@@ -45,11 +45,25 @@ func translateExactly(part string) string {
 
 func isWordRune(r rune) bool { return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) }
 
-// wordMatcher simulates a program's threads in step, so its time is linear in the text.
-type wordMatcher struct {
+// machine simulates a program's threads in step, so its time is linear in the text.
+type machine struct {
 	*resyntax.Prog
-	groups  int // with the whole match
-	longest bool
+	groups     int // with the whole match
+	longest    bool
+	exactWords bool // or else it finds the same matches as package regexp
+}
+
+// search is a machine's work on one text.
+type search struct {
+	*machine
+	text           string
+	now, next      *frontier
+	work, mostWork int
+}
+
+func (m *machine) search(text string, mostWork int) *search {
+	return &search{machine: m, text: text, mostWork: mostWork,
+		now: &frontier{visited: make([]bool, len(m.Inst))}, next: &frontier{visited: make([]bool, len(m.Inst))}}
 }
 
 // thread is at an instruction that consumes a rune or ends a match.
@@ -78,15 +92,15 @@ func (f *frontier) moveTo(text string, at int) {
 }
 
 // asASCII returns a rune that is to package regexp what r is to PostgreSQL.
-func asASCII(r rune) rune {
-	if isWordRune(r) {
+func (m *machine) asASCII(r rune) rune {
+	if m.exactWords && isWordRune(r) {
 		return 'a'
 	}
 	return r
 }
 
 // add follows the instructions from pc that consume nothing.
-func (m *wordMatcher) add(f *frontier, pc uint32, captures []int) {
+func (m *machine) add(f *frontier, pc uint32, captures []int) {
 	if f.visited[pc] {
 		return
 	}
@@ -103,10 +117,10 @@ func (m *wordMatcher) add(f *frontier, pc uint32, captures []int) {
 		captures = slices.Clone(captures)
 		captures[inst.Arg] = f.at
 	case op == resyntax.InstEmptyWidth:
-		passes = inst.MatchEmptyWidth(asASCII(f.before), asASCII(f.after))
-	case op == resyntax.InstRune1 && string(inst.Rune[0]) == wordStart:
+		passes = inst.MatchEmptyWidth(m.asASCII(f.before), m.asASCII(f.after))
+	case m.exactWords && op == resyntax.InstRune1 && string(inst.Rune[0]) == wordStart:
 		passes = isWordRune(f.after)
-	case op == resyntax.InstRune1 && string(inst.Rune[0]) == wordEnd:
+	case m.exactWords && op == resyntax.InstRune1 && string(inst.Rune[0]) == wordEnd:
 		passes = isWordRune(f.before)
 	case op != resyntax.InstNop:
 		f.threads = append(f.threads, thread{inst, captures})
@@ -119,18 +133,20 @@ func (m *wordMatcher) add(f *frontier, pc uint32, captures []int) {
 }
 
 // find returns the positions of the first match that begins at or after from, or nil.
-func (m *wordMatcher) find(text string, from int) (found []int) {
-	now := &frontier{visited: make([]bool, len(m.Inst))}
-	next := &frontier{visited: make([]bool, len(m.Inst))}
-	for now.moveTo(text, from); found == nil || len(now.threads) > 0; now, next = next, now {
+func (s *search) find(from int) (found []int) {
+	now, next := s.now, s.next
+	for now.moveTo(s.text, from); found == nil || len(now.threads) > 0; now, next = next, now {
 		if found == nil {
-			captures := slices.Repeat([]int{-1}, 2*m.groups)
+			captures := slices.Repeat([]int{-1}, 2*s.groups)
 			captures[0] = now.at
-			m.add(now, uint32(m.Start), captures)
+			s.add(now, uint32(s.Start), captures)
 		}
 
-		next.moveTo(text, now.at+now.size)
-		found = m.step(now, next, found)
+		s.work += len(s.Inst) * (1 + s.groups/16)
+		bound(s.work, s.mostWork)
+
+		next.moveTo(s.text, now.at+now.size)
+		found = s.step(now, next, found)
 		if now.size == 0 {
 			break
 		}
@@ -139,7 +155,7 @@ func (m *wordMatcher) find(text string, from int) (found []int) {
 }
 
 // step moves the threads over one rune, and returns the best match so far.
-func (m *wordMatcher) step(now, next *frontier, found []int) []int {
+func (m *machine) step(now, next *frontier, found []int) []int {
 	for _, t := range now.threads {
 		switch {
 		case found != nil && t.captures[0] > found[0]:
@@ -156,20 +172,25 @@ func (m *wordMatcher) step(now, next *frontier, found []int) []int {
 	return found
 }
 
-// findAll returns the positions of at most so many successive matches.
-func (m *wordMatcher) findAll(text string, most int) (all [][]int) {
-	for from := 0; from <= len(text) && len(all) < most; {
-		found := m.find(text, from)
+// all yields the numbers and the positions of successive matches.
+func (s *search) all(yield func(int, []int) bool) {
+	for number, from, end := 0, 0, -1; from <= len(s.text); {
+		found := s.find(from)
 		if found == nil {
-			break
+			return
 		}
 
-		all = append(all, found)
-		from = found[1]
+		if found[1] > end || s.exactWords { // package regexp skips an empty match right after another
+			if !yield(number, found) {
+				return
+			}
+			number++
+		}
+
+		from, end = found[1], found[1]
 		if found[0] == found[1] {
-			_, size := utf8.DecodeRuneInString(text[from:])
+			_, size := utf8.DecodeRuneInString(s.text[from:])
 			from += max(size, 1)
 		}
 	}
-	return all
 }
