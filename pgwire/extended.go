@@ -230,13 +230,13 @@ func (s *session) execute(ctx context.Context, m *pgproto3.Execute, next pgproto
 			out.maxRows = int64(m.MaxRows)
 			out.overflow = p.rows
 		}
-		if s.outerSettings != nil { // a pipeline may have ended the transaction of these settings
-			s.cleanUpTransaction()
-		}
 
 		s.executorFor(ctx).lookAtPipeline(p.stmt, next)
 		p.tag, err = s.run(ctx, p.stmt, p.args, out)
 		p.columns = out.columns
+		if s.outerSettings != nil { // it may have ended their transaction, and the next message may not be Sync
+			s.cleanUpTransaction()
+		}
 
 		verb, _, _ := strings.Cut(p.tag, " ")
 		p.stored = p.suspended() && writeVerbs.Has(verb) && s.sql.Status() == database.TxIdle
