@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"runtime"
 	"time"
 
 	"trivet/storage"
@@ -34,7 +33,7 @@ func (r *Replica) AskSQL(
 		return nil, true, &storage.Error{
 			Op:   "write",
 			Kind: storage.KindUnknown,
-			Hint: "it was done, but this node does not have it yet",
+			Hint: "the leader has answered, but this node has not caught up; look whether the write is stored before you repeat it",
 			Err:  err,
 		}
 	}
@@ -46,8 +45,6 @@ func (r *Replica) AskSQL(
 func (r *Replica) serveSQL(w http.ResponseWriter, request *http.Request) {
 	r.servingSQL.Add(1)
 	defer r.servingSQL.Add(-1)
-
-	growStack()
 
 	body, err := io.ReadAll(http.MaxBytesReader(w, request.Body, storage.MaxSQLAsked))
 	if err != nil {
@@ -64,15 +61,6 @@ func (r *Replica) serveSQL(w http.ResponseWriter, request *http.Request) {
 	applied := r.Raft.Announce(request.Context(), w.Header())
 	// On error, the requester sees a short body.
 	_, _ = w.Write(append(binary.BigEndian.AppendUint64(nil, applied), answer...))
-}
-
-// growStack makes the calling goroutine's stack large enough for SQLite. Each request starts on a small stack,
-// which the runtime would otherwise double several times, and adjust every frame of the deep call each time.
-//
-//go:noinline
-func growStack() {
-	var frame [16 << 10]byte
-	runtime.KeepAlive(&frame)
 }
 
 // finishSQL waits for the statements that other nodes have forwarded to this node, because their
