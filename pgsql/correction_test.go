@@ -1,14 +1,30 @@
 package pgsql_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"trivet/internal/pgsql/correction"
+	"trivet/internal/pgsql/unchecked"
+	"trivet/internal/testkit/need"
+	"trivet/pgsql"
+	"trivet/storage/storagetest"
 )
+
+// earlierStore returns a store whose definitions get the translation of release 0.4.0.
+func earlierStore(t *testing.T) *storagetest.Fixture {
+	store := storagetest.NewFixture(t)
+	store.SetLevel(correction.Level - 1)
+	return store
+}
 
 // TestDefinitionsKeepTheirResults stores rows that are valid only by the results of earlier releases.
 func TestDefinitionsKeepTheirResults(t *testing.T) {
 	t.Parallel()
-	conn := connect(t, startTrivetIn(t, "postgresql"))
+	conn := connect(t, serveDatabase(t, earlierStore(t), "postgresql"))
 
 	keys := []string{`regexp_replace(a, '\mber', '')`, "(doc ->> 0)", "(doc -> 0)", "regexp_replace(a, pattern, '')"}
 	const insert = `INSERT INTO t VALUES ('über', '[10]', 'x')`
@@ -40,7 +56,7 @@ func TestDefinitionsKeepTheirResults(t *testing.T) {
 // The check and the bounds accept a day of 2024, as in 0.3.0 and unlike in PostgreSQL.
 func TestCastOfADateToTextKeepsIndexesAndDefinitions(t *testing.T) {
 	t.Parallel()
-	conn := connect(t, startTrivetIn(t, "postgresql"))
+	conn := connect(t, serveDatabase(t, earlierStore(t), "postgresql"))
 
 	const insert = "INSERT INTO t VALUES (1, '2024-02-29')"
 	ask(t, conn, `CREATE TABLE t (id int, day date CHECK (day::text > '2025'));
@@ -62,5 +78,61 @@ func TestCastOfADateToTextKeepsIndexesAndDefinitions(t *testing.T) {
 		INSERT INTO whole VALUES ('2024-02-29')`)
 	if got := ask(t, conn, "SELECT count(*) FROM part"); got != "1" {
 		t.Errorf("got %s rows in the partition, want 1", got)
+	}
+}
+
+func TestLocalSettingEndsWithinAPipeline(t *testing.T) {
+	t.Parallel()
+	conn := connect(t, startTrivetIn(t, "postgresql"))
+	ask(t, conn, "CREATE TABLE t (at timestamptz); CREATE SCHEMA other; CREATE TABLE other.t (at date)")
+
+	batch := &pgconn.Batch{}
+	for _, sql := range []string{"BEGIN", "SET LOCAL timezone = 'Asia/Tokyo'", "SET LOCAL search_path = other", "COMMIT"} {
+		batch.ExecParams(sql, nil, nil, nil, nil)
+	}
+	batch.ExecParams("INSERT INTO t VALUES ($1)", [][]byte{[]byte("2025-01-01 12:00")}, nil, nil, nil)
+	pgsql.Must(conn.ExecBatch(t.Context(), batch).ReadAll())
+
+	if got, want := ask(t, conn, "SELECT at FROM t"), "2025-01-01 12:00:00+00"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestUpsertReadsLargeOldValues(t *testing.T) {
+	need.FullRun(t)
+	t.Parallel()
+	conn := connect(t, startTrivetIn(t, "postgresql"))
+
+	ask(t, conn, `CREATE TABLE big (id int PRIMARY KEY, body text, n int);
+		INSERT INTO big SELECT g, repeat('x', 10000), 0 FROM generate_series(1, 4000) g`)
+	ask(t, conn, `INSERT INTO big SELECT id, 'z', 0 FROM big
+		ON CONFLICT (id) DO UPDATE SET body = 'short', n = (SELECT length(body) FROM big o WHERE o.id = excluded.id - 1)`)
+	if got := ask(t, conn, "SELECT count(*) FROM big WHERE n = 10000 AND body = 'short'"); got != "3999" {
+		t.Errorf("%s rows have the old length of their predecessor, want 3999", got)
+	}
+}
+
+func TestRefusalsNameTheirCause(t *testing.T) {
+	need.FullRun(t)
+	t.Parallel()
+	conn := connect(t, startTrivetIn(t, "postgresql"))
+	ask(t, conn, `CREATE TABLE t (n int);
+		CREATE FUNCTION known() RETURNS name LANGUAGE sql AS 'SELECT proname FROM pg_proc';
+		CREATE FUNCTION asks() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM known(); RETURN NEW; END';
+		CREATE TRIGGER asks AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION asks()`)
+
+	forged := func(clause string) string {
+		return fmt.Sprintf("SET trivet.untranslated = on; CREATE TABLE f (a, CHECK (1 %s%x*/));%s", unchecked.Mark, clause, unchecked.ResumeSQL)
+	}
+	for sql, want := range map[string]string{
+		"INSERT INTO t VALUES (1)":                                                                       "0A000 using pg_proc of the system catalogues",
+		"SELECT regexp_count(repeat('a', 100000), 'a*b|a|c{200}')":                                       "54000",
+		"CREATE VIEW v AS WITH RECURSIVE r (n) AS (SELECT 1 UNION ALL SELECT DISTINCT n FROM r) TABLE r": "0A000 DISTINCT",
+		"COPY (SELECT '€') TO STDOUT (ENCODING 'latin1')":                                                "22P05",
+		forged("PRIMARY KEY (a)"):                                                                        "42P16",
+	} {
+		if got := rowsOf(t, conn, sql); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %q, want %s", sql, got, want)
+		}
 	}
 }

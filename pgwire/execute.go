@@ -9,6 +9,7 @@ import (
 
 	"trivet/internal/pgsql/pgddl"
 	"trivet/internal/pgsql/sqlfunc"
+	"trivet/internal/pgsql/unchecked"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
@@ -141,6 +142,9 @@ func (e *executor) attempt(stmt *statement, args []storage.SQLValue, out *result
 	if stmt.dialect == pgsql.SQLite && e.schema.IsPostgreSQL() {
 		if err := pgddl.CheckImported(e.schema, stmt.Text, args, e.session.server.hasLevel); err != nil {
 			return "", err
+		}
+		if stmt.Text == unchecked.ResumeSQL {
+			return "SELECT 0", e.resumeConstraints()
 		}
 	}
 

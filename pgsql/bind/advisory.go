@@ -48,10 +48,10 @@ func (b *binder) mustLockInside() bool {
 	return false
 }
 
-// seeksOtherLocks reports whether a subquery of EXISTS asks pg_locks for other locks than advisory
-// ones, in a statement that cannot run on the catalogue. Such a condition is false, as it was when pg_locks
-// listed no others: pg-boss has one in a write.
-func (b *binder) seeksOtherLocks(n *syntax.Subquery) bool {
+// seeksIndexBuild reports whether a subquery of EXISTS asks pg_locks for the lock of CREATE INDEX CONCURRENTLY, in
+// a statement that cannot run on the catalogue. No build takes that lock here, so the condition is false. pg-boss
+// has one in a write.
+func (b *binder) seeksIndexBuild(n *syntax.Subquery) bool {
 	s, ok := n.Query.Terms[0].(*syntax.Select)
 	if !ok || !b.hasExactTypes() || n.Keyword != "EXISTS" {
 		return false
@@ -73,21 +73,21 @@ func (b *binder) seeksOtherLocks(n *syntax.Subquery) bool {
 
 	isParameter := func(t syntax.Token) bool { return t.Kind == syntax.Parameter }
 	return !slices.ContainsFunc(b.tree.Tokens[n.From:n.To], isParameter) &&
-		excludesAdvisory(s.Conditions[0], cmp.Or(s.Sources[0].Alias, table).Name)
+		requiresBuildMode(s.Conditions[0], cmp.Or(s.Sources[0].Alias, table).Name)
 }
 
-// excludesAdvisory reports whether a condition requires another locktype in the table with the alias.
-func excludesAdvisory(condition syntax.Node, alias string) bool {
+// requiresBuildMode reports whether a condition requires the mode of that lock in the table with the alias.
+func requiresBuildMode(condition syntax.Node, alias string) bool {
 	x, ok := condition.(*syntax.Binary)
 	if !ok {
 		return false
 	}
 	if x.Op == "AND" {
-		return excludesAdvisory(x.X, alias) || excludesAdvisory(x.Y, alias)
+		return requiresBuildMode(x.X, alias) || requiresBuildMode(x.Y, alias)
 	}
 
 	column, isName := x.X.(*syntax.Name)
 	kind, isLiteral := x.Y.(*syntax.Literal)
-	return x.Op == "=" && isName && isLiteral && column.Name == "locktype" &&
-		cmp.Or(column.Qualifier, alias) == alias && kind.Value() != "advisory"
+	return x.Op == "=" && isName && isLiteral && column.Name == "mode" &&
+		cmp.Or(column.Qualifier, alias) == alias && kind.Value() == "ShareUpdateExclusiveLock"
 }

@@ -31,10 +31,9 @@ func (v value) mayLookLikeNumber() bool {
 	return !errors.Is(err, strconv.ErrSyntax)
 }
 
-// dropNumericAffinity makes SQLite compare an operand as text, without an index. The definitions of tables
-// stay as they are, since stored rows depend on their results, and ON CONFLICT repeats one of them.
+// dropNumericAffinity makes SQLite compare an operand as text, without an index.
 func (b *binder) dropNumericAffinity(v value) {
-	if v.numericAffinity && !b.perRow && !b.namesIndex && !b.inBounds {
+	if v.numericAffinity && !b.keepsEarlierResults() {
 		b.rewrite(v, func(sql string) string { return "+(" + sql + ")" })
 	}
 }

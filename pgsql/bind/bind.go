@@ -117,7 +117,12 @@ type binder struct {
 	merging         bool          // the statement stands for a MERGE
 	oneRow          *syntax.Query // the last query that cannot have several rows
 	lastAggregating *syntax.Query // the last query with an aggregate or a window function
+	unfenced        *syntax.Query // the last query that has left its fence to its reader
+	yearless        syntax.Node   // see [binder.ignoreYear]
 	effects         effects
+
+	storedSQL string // of the view that is being bound
+	isPinned  bool   // see [binder.expectStored]
 
 	columnUses map[int]*relation // by their tokens, if the statement has snapshots
 

@@ -50,9 +50,10 @@ var synonyms = map[string]string{
 // invocation is a call with its arguments bound.
 type invocation struct {
 	*syntax.Call
-	name  string // in lower case
-	args  []value
-	field string // the one column of its rows that is wanted, or ""
+	name        string // in lower case
+	args        []value
+	ignoresYear bool   // see [binder.ignoreYear]
+	field       string // the one column of its rows that is wanted, or ""
 }
 
 // arg returns argument i, or an untyped value if there is none.
@@ -66,9 +67,11 @@ func (c invocation) arg(i int) value {
 // invocation binds the arguments and clauses of a call, and removes the schema from its name. It also
 // records in the scope whether the call is an aggregate or a window function.
 func (b *binder) invocation(n *syntax.Call) invocation {
-	c := invocation{Call: n, name: strings.ToLower(n.Name.Name), args: b.exprs(n.Args)}
+	c := invocation{Call: n, name: strings.ToLower(n.Name.Name), ignoresYear: b.yearless == syntax.Node(n)}
+	c.args = b.exprs(n.Args)
 	c.name = b.rules.functionName(c.name)
-	b.exprs(n.Clauses)
+	b.windows(n.Clauses)
+	b.sortWindow(c)
 	b.scope.hasAggregateOrWindow = b.scope.hasAggregateOrWindow || n.Clauses != nil || aggregates.Has(c.name)
 
 	for _, key := range n.Order {

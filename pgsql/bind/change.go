@@ -71,6 +71,10 @@ func (b *binder) change(n *syntax.Change) []column {
 	}
 
 	b.inClause("UPDATE", func() { b.assignments(c, t) })
+	if n.Upsert && b.hasExactTypes() && b.triggersRepeatSubquery(c) {
+		b.check(c.assignments(), pgsql.Unsupported("a volatile subquery for several columns in an upsert with a BEFORE UPDATE trigger",
+			"compute the values in the inserted rows and use excluded, or declare the subquery's functions STABLE"))
+	}
 	for _, condition := range conditions {
 		b.predicate(condition, "WHERE")
 	}
@@ -90,6 +94,7 @@ func (b *binder) change(n *syntax.Change) []column {
 		c.returnsMore = f.returnsJoined || b.returnsSystemColumn(n)
 		columns := b.postgreSQLReturning(n, target, f)
 		b.addTriggers(n, target.table)
+		b.testAllChecks(n, target)
 		b.checkCopies(n)
 		return columns
 	}

@@ -4,16 +4,31 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
 
-// wantsExactWords reports whether a call takes a pattern that may get [pgfunc.ExactWords]. Those in a
-// table's definition do not, since stored rows depend on their results, and ON CONFLICT repeats one of them.
+// keepsEarlierResults reports whether stored rows depend on the uncorrected results of the expression that is
+// being bound. ON CONFLICT repeats such an expression. See package correction.
+func (b *binder) keepsEarlierResults() bool {
+	if b.namesIndex {
+		return !slices.ContainsFunc(b.changing.Dependents, func(o schema.Object) bool { return correction.IsMarked(o.SQL) })
+	}
+	return b.inBounds || b.perRow && !correction.IsMarked(b.tree.Source)
+}
+
+// isNew reports whether the text is a statement or a new definition. A stored one is never refused for a form
+// that an earlier release has accepted.
+func (b *binder) isNew() bool {
+	return b.hasExactTypes() && b.nesting == 0 && (!b.defining || correction.IsMarked(b.tree.Source))
+}
+
+// wantsExactWords reports whether a call takes a pattern that may get [pgfunc.ExactWords].
 func (b *binder) wantsExactWords(name string, m pgfunc.Match) bool {
 	takesPattern := pgfunc.TakesPattern(name) && len(m.Params) > 1 && m.Params[1].Type.IsText()
-	return takesPattern && b.hasExactTypes() && !b.perRow && !b.namesIndex
+	return takesPattern && b.hasExactTypes() && !b.keepsEarlierResults()
 }
 
 // useExactWords adds [pgfunc.ExactWords] to a pattern that may need it, unless a search would then miss an index.
@@ -27,7 +42,7 @@ func (b *binder) useExactWords(subject, pattern value) {
 	}
 }
 
-// indexesMatch reports whether an index of a table has the pattern and the columns of a match.
+// indexesMatch reports whether an uncorrected index of a table has the pattern and the columns of a match.
 func (b *binder) indexesMatch(t *schema.Table, subject, pattern value) bool {
 	sql := "pg_regexp_"
 	columns := b.columnsNamedIn(pattern.node, t)
@@ -40,7 +55,7 @@ func (b *binder) indexesMatch(t *schema.Table, subject, pattern value) bool {
 
 	return columns != nil && slices.ContainsFunc(t.Dependents, func(o schema.Object) bool {
 		b.spend(1 + len(o.SQL)/64)
-		if o.Kind != "index" || !strings.Contains(o.SQL, sql) {
+		if o.Kind != "index" || correction.IsMarked(o.SQL) || !strings.Contains(o.SQL, sql) {
 			return false
 		}
 

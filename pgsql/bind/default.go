@@ -144,31 +144,6 @@ func (b *binder) translateName(n, alias *syntax.Name, t *schema.Table) {
 	}
 }
 
-// viewColumns returns the columns of a view in a postgresql database.
-// It binds the view's source and caches the result, with the SQL if [binder.inlineView] will need that.
-func (b *binder) viewColumns(t *schema.Table) []column {
-	b.views[t] = nested(b, t.Source, func(inner *binder) (v view) {
-		inner.stored = true
-		inner.effects.inlined = b.tracksEffects()
-		inner.Variable = nil
-		snapshots := b.accesses.snapshots
-		for _, c := range inner.query(inner.tree.Root.(*syntax.Query), destination{source: true}) {
-			v.columns = append(v.columns,
-				column{value: value{Type: c.Type, name: cmp.Or(c.name, unnamedColumn), enum: c.enum, elementEnum: c.elementEnum,
-					numericAffinity: c.numericAffinity, base: originOf(t, len(v.columns))}, pushdown: c.pushdown})
-		}
-
-		v.hasEffects = inner.plan.HasEffects
-		if v.hasEffects || inner.usesPath {
-			v.sql = inner.Text(inner.tree.Root)
-		} else {
-			b.accesses.snapshots = snapshots // the stored view uses none
-		}
-		return v
-	})
-	return b.views[t].columns
-}
-
 // domainCast binds a cast to a domain, and reports whether the type is one. It casts to the base type, and
 // adds SQL that checks the constraints of the domain and of those beneath it.
 func (b *binder) domainCast(n *syntax.Cast) (v value, ok bool) {

@@ -21,16 +21,19 @@ type effects struct {
 	inlined bool                  // the text is that of a view which a running statement reads
 }
 
-// volatileCall is a call of a volatile function, or a reference to a view or CTE with effects.
+// volatileCall is a call of a volatile function, or a reference to a view or CTE that has one.
 type volatileCall struct {
 	scope     *scope
 	hasEffect bool
-	copies    int // how often the translation may contain it
+	isRandom  bool // unlike a user's function, it is not volatile merely by default
+	copies    int  // how often the translation may contain it
 }
 
-// volatiles may return another value at each call.
-var volatiles = syntax.NewKeywords(`random nextval setval currval lastval clock_timestamp gen_random_uuid
-	gen_random_bytes gen_salt uuid_generate_v1 uuid_generate_v1mc uuid_generate_v4`)
+// These functions have no effect, but may return another value at each call.
+var (
+	randoms   = syntax.NewKeywords("random gen_random_uuid gen_random_bytes gen_salt uuid_generate_v1 uuid_generate_v1mc uuid_generate_v4")
+	volatiles = syntax.NewKeywords("currval lastval clock_timestamp")
+)
 
 // tracksEffects reports whether the translation is that of a statement that runs. Stored SQL is
 // left alone, since a statement binds the sources of its views again.
@@ -43,7 +46,9 @@ func (b *binder) countsCalls(r *routine.Routine, e routine.Effects) bool {
 	if b.onlyLastingEffects && !e.Lasts && !isGuard {
 		return false
 	}
-	return e.Writes || (e.Acts || isVoid) && r.Volatility == "VOLATILE"
+
+	mayFailUnread := e.Fails && b.scope.inSelectList
+	return e.Writes || (e.Acts || isVoid || mayFailUnread) && r.Volatility == "VOLATILE"
 }
 
 // isUnsupported reports whether err refuses a valid statement.
@@ -54,7 +59,10 @@ func isUnsupported(err error) bool {
 
 // noteVolatile records a volatile call, and returns the mark to put before its SQL.
 func (b *binder) noteVolatile(n syntax.Node, hasEffect bool) (mark string) {
-	b.scope.volatile = b.scope.volatile || b.scope.inSelectList
+	for s := b.scope; s != nil; s = s.outer {
+		b.spend(1)
+		s.volatile = s.volatile || s.inSelectList || s.clause == "VALUES"
+	}
 	if !b.tracksEffects() {
 		return ""
 	}
@@ -63,7 +71,9 @@ func (b *binder) noteVolatile(n syntax.Node, hasEffect bool) (mark string) {
 		b.effects.calls = map[int]*volatileCall{}
 	}
 
-	b.effects.calls[n.Extent().From] = &volatileCall{scope: b.scope, hasEffect: hasEffect, copies: 1}
+	c, isCall := n.(*syntax.Call)
+	b.effects.calls[n.Extent().From] = &volatileCall{scope: b.scope, hasEffect: hasEffect, copies: 1,
+		isRandom: isCall && randoms.Has(c.Name.Name)}
 	if !hasEffect {
 		return ""
 	}
@@ -94,6 +104,16 @@ func (b *binder) callsIn(n syntax.Node) (calls []*volatileCall) {
 // hasEffect reports whether a bound node contains a call with an effect.
 func (b *binder) hasEffect(n syntax.Node) bool {
 	return b.plan.HasEffects && slices.ContainsFunc(b.callsIn(n), func(c *volatileCall) bool { return c.hasEffect })
+}
+
+// isVolatile reports whether a bound node contains a call that must not be repeated.
+func (b *binder) isVolatile(n syntax.Node) bool {
+	return b.hasEffect(n) || b.hasExactTypes() && b.callsIn(n) != nil
+}
+
+// isRandom reports whether a bound node calls one of [randoms].
+func (b *binder) isRandom(n syntax.Node) bool {
+	return slices.ContainsFunc(b.callsIn(n), func(c *volatileCall) bool { return c.isRandom })
 }
 
 // hasOwnEffect is like hasEffect, but disregards subqueries.
@@ -143,6 +163,9 @@ func (b *binder) shieldEffects(n syntax.Node) {
 	if c, ok := n.(*syntax.Call); ok {
 		b.noteBuiltin(c)
 	}
+	if q, ok := n.(*syntax.Quantified); ok && !meansIn(q) && b.isRandom(q.X) && b.isNew() {
+		b.check(n, pgsql.Unsupported("a random value before ANY or ALL", "compute it in a subquery in FROM"))
+	}
 
 	if !b.hasEffect(n) {
 		return
@@ -159,8 +182,7 @@ func (b *binder) shieldEffects(n syntax.Node) {
 		b.checkAmong(n)
 	case *syntax.Quantified: // the translation has a subquery, which SQLite may cache or repeat
 		b.checkRowComparison(n, n.X)
-		isIn := n.Op == "=" && !n.All || (n.Op == "<>" || n.Op == "!=") && n.All
-		if !isIn || b.hasOwnEffect(n.Y) && b.scope.hasRows() {
+		if !meansIn(n) || b.hasOwnEffect(n.Y) && b.scope.hasRows() {
 			b.refuseEffect(n, "in ANY or ALL")
 		}
 	case *syntax.Field: // likewise
@@ -174,10 +196,15 @@ func (b *binder) shieldEffects(n syntax.Node) {
 	}
 }
 
+// meansIn reports whether ANY or ALL is translated to IN or NOT IN.
+func meansIn(n *syntax.Quantified) bool {
+	return n.Op == "=" && !n.All || (n.Op == "<>" || n.Op == "!=") && n.All
+}
+
 // noteBuiltin records a bound call if it is of one of PostgreSQL's volatile functions.
 func (b *binder) noteBuiltin(n *syntax.Call) {
 	hasEffect := routine.BuiltinsWithEffects.Has(n.Name.Name)
-	if (hasEffect || volatiles.Has(n.Name.Name)) && b.routines(n) == nil {
+	if (hasEffect || randoms.Has(n.Name.Name) || volatiles.Has(n.Name.Name)) && b.routines(n) == nil {
 		b.Wrap(b.noteVolatile(n, hasEffect), n, "")
 	}
 }
@@ -305,17 +332,31 @@ func (b *binder) checkKeys(n *syntax.Select, order []*syntax.Ordering, results [
 	}
 }
 
-// separateAggregate keeps SQLite from computing two equal aggregates with effects only once.
+// checkRandomKeys refuses a random result that is also a key of groups, for which SQLite computes it again.
+func (b *binder) checkRandomKeys(n *syntax.Select, results []column) {
+	if b.effects.calls == nil || !b.isNew() {
+		return
+	}
+
+	isDrawn := func(c *volatileCall) bool { return c.isRandom && (c.scope.selection == n || c.scope.repeats) }
+	for _, key := range slices.Concat(n.GroupBy, n.DistinctOn) {
+		if x := b.keyResult(key, results); x != nil && slices.ContainsFunc(b.callsIn(x), isDrawn) {
+			b.check(key, pgsql.Unsupported("grouping by a random result", "compute it in a subquery in FROM"))
+		}
+	}
+}
+
+// separateAggregate keeps SQLite from computing two equal volatile aggregates only once.
 func (b *binder) separateAggregate(c invocation) {
-	if x := c.arg(0); b.hasEffect(x.node) && !c.Distinct {
+	if x := c.arg(0); (b.hasEffect(x.node) || b.hasExactTypes() && b.isRandom(x.node)) && !c.Distinct {
 		b.Wrap("coalesce(", x.node, fmt.Sprintf(", NULL + %d)", c.From))
 	}
 }
 
-// onceForArguments returns the SQL of a function in FROM. If it has effects, a subquery keeps SQLite
+// onceForArguments returns the SQL of a function in FROM. If it is volatile, a subquery keeps SQLite
 // from calling it again for each row of another table that its arguments do not refer to.
 func (b *binder) onceForArguments(n *syntax.Call, sql string) string {
-	if b.hasEffect(n) {
+	if b.isVolatile(n) {
 		b.checkMerged(n)
 		return "(SELECT " + sql + ")"
 	}

@@ -47,8 +47,8 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	case *syntax.Field:
 		v = b.rules.field(n)
 	case *syntax.Ordering:
-		key := b.expr(n.X)
-		b.ordering(n, b.rules.frameKey(n, key))
+		b.ignoreYear(n.X)
+		b.ordering(n, b.expr(n.X))
 	}
 
 	v.node = n
@@ -59,13 +59,11 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	return v
 }
 
-// exprs binds a list of expressions. The list may come from a window's definition, so it also converts
-// those that are offsets of a frame.
+// exprs binds a list of expressions.
 func (b *binder) exprs(nodes []syntax.Node) []value {
 	values := make([]value, len(nodes))
 	for i, n := range nodes {
-		v := b.expr(n)
-		values[i] = b.rules.frameOffset(v)
+		values[i] = b.expr(n)
 	}
 	return values
 }
@@ -187,7 +185,7 @@ func (b looseTyping) caseResult(_ *syntax.Case, results []value) value {
 // subquery binds a query in an expression: EXISTS, ARRAY, or one that stands for a value or a set. Several
 // columns become the fields of a row.
 func (b *binder) subquery(n *syntax.Subquery) (v value) {
-	if b.seeksOtherLocks(n) {
+	if b.seeksIndexBuild(n) {
 		b.Replace(n, "(0 = 1)")
 		return value{Type: b.sharedType(types.Bool), name: "exists"}
 	}

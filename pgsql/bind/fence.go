@@ -6,12 +6,12 @@ import (
 
 	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
-	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
 
-// This file makes subqueries, views and CTEs with effects compute each of their columns once for
-// each row that is read (see [pgrewrite.Fence]).
+// SQLite copies the expression of a subquery's column to each of its uses. So a subquery, a view or a CTE with
+// a volatile result or an effect gets a fence, behind which each column is computed once for each row that is
+// read. Conditions on its other columns are copied behind the fence, where they can use indexes.
 
 // pushdown says what becomes of a condition on a column of a subquery with effects. PostgreSQL tests
 // it before the subquery's calls unless the column is volatile or the subquery has a LIMIT.
@@ -23,19 +23,46 @@ const (
 	beforeNestedCalls // the translation cannot move it that far
 )
 
-// fence is a subquery or view with effects in FROM.
+// fence is a fenced subquery or view in FROM.
 type fence struct {
 	source   *syntax.Source
 	original string // its SQL, with the alias
 	written  string // the SQL that has replaced it
 }
 
-// fenceSource fences a bound subquery or view if it has effects.
+// fenceQuery fences a finished query if it needs that, or leaves it to [binder.fenceSource].
+func (b *binder) fenceQuery(q *syntax.Query, terms []term, to destination) {
+	listsVolatile := b.hasExactTypes() && slices.ContainsFunc(terms, func(t term) bool { return t.scope.volatile })
+	switch {
+	case to.client, to.table != nil, to.recurs():
+	case !listsVolatile && !b.hasEffect(q) && (to.cte == nil || !b.isVolatile(q)):
+	case to.source && b.tracksEffects():
+		b.unfenced = q
+	default:
+		b.Replace(q, pgrewrite.Unflattened("("+b.Text(q)+")"))
+	}
+}
+
+// fenceSource fences a bound relation in FROM.
 func (b *binder) fenceSource(s *syntax.Source, r *relation) {
-	if b.hasEffect(s) {
-		b.checkMerged(s)
-		r.fence = &fence{source: s, original: b.Text(s)}
-		b.writeFence(r, "true")
+	b.checkMerged(s)
+	r.fence = &fence{source: s, original: b.Text(s)}
+	b.writeFence(r, "true")
+}
+
+// fenceSorted makes a SELECT call the functions in its list after its only relation is sorted.
+func (b *binder) fenceSorted(t term) {
+	defer b.leave(b.scope)
+	b.scope = t.scope
+
+	n, r := t.scope.selection, t.scope.relations[0]
+	if b.hasEffect(n.Sources[0]) { // it has a fence
+		return
+	}
+
+	b.fenceSource(n.Sources[0], r)
+	if n.Conditions != nil {
+		b.pushConditions(n.Conditions[0])
 	}
 }
 
@@ -48,7 +75,9 @@ func (b *binder) writeFence(r *relation, condition string) {
 	}
 
 	enclose := pgrewrite.Fence
-	if b.scope.joins {
+	if !b.hasEffect(f.source) {
+		enclose = pgrewrite.Unflattened
+	} else if b.scope.joins {
 		enclose = pgrewrite.MaterializedFence
 	}
 
@@ -125,7 +154,7 @@ func (b *binder) pushdownOf(q *syntax.Query, terms []term, i int) pushdown {
 
 		var inner []pushdown
 		for _, r := range t.scope.relations {
-			if r.fence != nil {
+			if r.fence != nil && b.hasEffect(r.fence.source) {
 				inner = append(inner, b.pushdowns(c.origin, r)...)
 			}
 		}
@@ -142,28 +171,6 @@ func (b *binder) pushdownOf(q *syntax.Query, terms []term, i int) pushdown {
 	return result
 }
 
-// inlineView replaces the name of a view by a new translation of its source, if it has one.
-func (b *binder) inlineView(s *syntax.Source, name string, t *schema.Table) {
-	sql := b.views[t].sql
-	if sql == "" || !b.tracksEffects() || b.plan.System && !b.views[t].hasEffects {
-		return
-	}
-
-	b.Replace(s.Table, "("+sql+")")
-	if b.views[t].hasEffects {
-		b.Wrap(b.noteVolatile(s.Table, true), s.Table, "")
-	} else {
-		b.usesPath = true
-	}
-	if s.Alias == nil {
-		b.Wrap("", s.Table, " AS "+syntax.QuoteName(name))
-	}
-	b.wasTyped = true
-	if b.plan.System {
-		b.refuseEffect(s.Table, "in a view that is joined with the system catalogues")
-	}
-}
-
 // fenceExists makes EXISTS compute the SELECT list where PostgreSQL does, which is in all but plain
 // queries.
 func (b *binder) fenceExists(q *syntax.Query) {
@@ -178,16 +185,16 @@ func (b *binder) fenceExists(q *syntax.Query) {
 	}
 }
 
-// materializeAll calls [binder.materialize] for the CTEs with effects that a scope declares.
+// materializeAll calls [binder.materialize] for the volatile CTEs that a scope declares.
 func (b *binder) materializeAll(s *scope) {
 	for _, c := range s.ctes {
-		if c.Query != nil && b.hasEffect(c) {
+		if c.Query != nil && b.isVolatile(c) {
 			b.materialize(c)
 		}
 	}
 }
 
-// materialize decides how a CTE with effects is computed, once all its readers are bound. PostgreSQL
+// materialize decides how a volatile CTE is computed, once all its readers are bound. PostgreSQL
 // computes each row once, when it is first read. SQLite can either compute all rows in advance, or
 // compute them on demand at each reading.
 func (b *binder) materialize(c *cte) {
@@ -195,7 +202,7 @@ func (b *binder) materialize(c *cte) {
 	stopsEarly := true
 	for _, reader := range c.readers {
 		stopsEarly = stopsEarly && reader.stopsEarly
-		repeats = repeats || reader.joins
+		repeats = repeats || reader.joins && b.hasEffect(c)
 		for s := reader; s != c.scope && s != nil; s = s.outer {
 			repeats = repeats || s.repeats
 		}
@@ -209,7 +216,7 @@ func (b *binder) materialize(c *cte) {
 	words := syntax.Span{From: c.Head.To, To: c.Query.From - 1}
 	if repeats {
 		b.Replace(words, "AS MATERIALIZED")
-	} else {
+	} else if b.hasEffect(c) {
 		b.Replace(words, "AS")
 	}
 }

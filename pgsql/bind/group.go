@@ -170,7 +170,7 @@ func (b *binder) groupAndWindow(n *syntax.Select) {
 		b.inClause("GROUP BY", func() { s.keySQL = append(s.keySQL, b.groupKey(key)) })
 		s.keys[b.normalForm(s.keySQL[i])] |= 1 << min(i, 62)
 	}
-	b.exprs(n.Groups[len(n.GroupBy):])
+	b.windows(n.Groups[len(n.GroupBy):])
 }
 
 // sqliteGroupAndWindow is groupAndWindow for the default dialect.
@@ -178,7 +178,7 @@ func (b *binder) sqliteGroupAndWindow(n *syntax.Select) {
 	for _, key := range n.GroupBy {
 		b.keyExpression(key)
 	}
-	b.exprs(n.Groups[len(n.GroupBy):])
+	b.windows(n.Groups[len(n.GroupBy):])
 }
 
 // groupKey binds a key of GROUP BY, and returns the SQL of its expression. A name is first that of
@@ -246,8 +246,19 @@ func (b *binder) checkGroups(n *syntax.Select, s *scope) {
 	}
 
 	if n.Sets != nil {
-		b.noteMasks(n, s, keyed)
+		b.noteMasks(n, s, append(keyed, b.constantKeys(s)...))
 	}
+}
+
+// constantKeys returns the results that are keys of GROUP BY and use no column.
+func (b *binder) constantKeys(s *scope) (keys []compound) {
+	for _, c := range s.results {
+		isInside := func(u columnUse) bool { return within(u.From, c.node) }
+		if c.node != nil && s.keys[b.normalForm(c.origin)] != 0 && !slices.ContainsFunc(s.uses, isInside) {
+			keys = append(keys, compound{c.node.Extent(), c.origin})
+		}
+	}
+	return keys
 }
 
 // groupedByKey reports whether GROUP BY has a table's primary key, which decides its other columns.

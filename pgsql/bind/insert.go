@@ -54,7 +54,7 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 
 	if more != nil {
 		b.Wrap("SELECT *, "+values+" FROM (", n.Rows, ") WHERE true")
-	} else if n.Upsert && b.hasEffect(n.Rows) && endsWithTable(n.Rows) { // the translation may end with a condition
+	} else if n.Upsert && (b.hasEffect(n.Rows) || b.hasExactTypes()) && endsWithTable(n.Rows) { // the translation may end otherwise
 		b.Wrap("SELECT * FROM (", n.Rows, ") WHERE true")
 	} else if !enclosed && n.Upsert && endsWithTable(n.Rows) && !b.stored {
 		b.Wrap("", n.Rows, " WHERE true") // or SQLite parses ON CONFLICT as a join condition

@@ -105,8 +105,20 @@ func (b *binder) namedJoin(s *syntax.Source) []column {
 		b.check(s, pgsql.Errorf("42P01", "a table of the join %q does not exist", s.Alias.Name))
 	}
 
-	b.Replace(syntax.Span{From: s.From, To: inner.To + 1},
-		"(SELECT "+b.Text(open)+" FROM "+tables+")")
+	list := b.Text(open)
+	order := ""
+	b.noteInputOrder()
+	for _, key := range b.scope.input {
+		last := len(columns)
+		columns = append(columns, hiddenKey(key.value, last))
+		markKey(columns, last, key.direction)
+		list += ", " + key.sql + " AS " + columns[last].name
+	}
+	if b.scope.input != nil && len(b.scope.relations) > 1 {
+		order = orderBy(b.keysSQL(b.scope.input))
+	}
+
+	b.Replace(syntax.Span{From: s.From, To: inner.To + 1}, "(SELECT "+list+" FROM "+tables+order+")")
 	return columns
 }
 
@@ -120,7 +132,7 @@ func (b *binder) nameColumns(s *syntax.Source, r *relation, table syntax.Node) {
 	if r.table != nil && s.Columns == nil {
 		return
 	}
-	if r.table != nil { // it may have dropped columns
+	if r.table != nil && r.table.RelKind() != "v" { // it may have dropped columns
 		list = columnList(r.table.Columns)
 	}
 

@@ -9,6 +9,7 @@ import "trivet/pgsql/syntax"
 // same expression has in other clauses. In the default dialect, a key that needs no translation keeps
 // SQLite's meaning.
 func (b *binder) keyExpression(key syntax.Node) (value, string) {
+	b.ignoreYear(key)
 	v := b.expr(key)
 	sql := b.sql(v)
 

@@ -11,8 +11,6 @@ import (
 // This file has the steps that loose typing leaves to SQLite, and its use of package pgfunc.
 
 func (looseTyping) complete(v value) value                        { return v }
-func (looseTyping) frameKey(_ *syntax.Ordering, v value) value    { return v }
-func (looseTyping) frameOffset(v value) value                     { return v }
 func (looseTyping) withCollation(sql string, _ types.Type) string { return sql }
 func (looseTyping) element(sql string, _ types.Type) string       { return sql }
 func (looseTyping) functionName(written string) string            { return written }

@@ -213,7 +213,10 @@ func disambiguateColumns(columns []column) (names []string, changed bool) {
 
 // checkAliases refuses more names than there are columns.
 func (b *binder) checkAliases(n syntax.Node, columns []column, names []string) {
-	if columns != nil && len(names) > len(columns) {
+	if names == nil || columns == nil {
+		return
+	}
+	if columns = visible(columns); len(names) > len(columns) {
 		b.check(n, pgsql.Errorf("42P10", "%d columns are available but %d are specified",
 			len(columns), len(names)))
 	}

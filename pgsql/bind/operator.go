@@ -146,6 +146,9 @@ func (b *binder) compareBy(values []value, order bool) {
 				if len(v.fields) == width {
 					fields = append(fields, v.fields[i])
 				}
+				if len(v.fields) == width && isCompound(v.node) {
+					b.dropNumericAffinity(v.fields[i])
+				}
 			}
 			b.compareBy(fields, order)
 		}

@@ -81,6 +81,7 @@ func (b *binder) postgreSQLOrder(q *syntax.Query, s *syntax.Select, columns []co
 
 		b.ordering(key, v)
 		sorted = append(sorted, form)
+		b.scope.output = append(b.scope.output, orderKey{v, sql, b.directionOf(key)})
 	}
 
 	for _, key := range s.DistinctOn {

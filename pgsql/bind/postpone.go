@@ -64,7 +64,7 @@ func (b *binder) noteInput(v value) {
 func (b *binder) postpone(q *syntax.Query, t term, columns []column) *postponement {
 	n, selects := t.node.(*syntax.Select)
 	if !selects || len(q.Terms) > 1 || !b.listsEffects(t) || n.Sources == nil || n.Distinct ||
-		q.Order == nil && (!t.scope.writes || n.DistinctOn != nil) {
+		q.Order == nil && t.order == nil && (!t.scope.writes || n.DistinctOn != nil) {
 		return nil
 	}
 
@@ -82,7 +82,7 @@ func (b *binder) postpone(q *syntax.Query, t term, columns []column) *postponeme
 	}
 
 	if !possible {
-		if q.Order != nil && q.Limit != nil {
+		if (q.Order != nil || t.order != nil) && q.Limit != nil {
 			b.refuseEffect(n, "in this query with ORDER BY and LIMIT")
 		}
 		return nil

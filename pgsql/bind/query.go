@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/pgfunc"
-	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -21,7 +20,9 @@ const maxColumns = 2000
 // destination describes where the rows of a query go. The zero value is an enclosing query.
 type destination struct {
 	client  bool
-	source  bool          // the query is in FROM, where [binder.fenceSource] shields its effects
+	source  bool          // the query is in FROM, where [binder.fenceSource] shields its volatile calls
+	operand bool          // it is a term in parentheses
+	sorted  bool          // its reader wants its sort keys; see [binder.exposeOrder]
 	table   *schema.Table // of INSERT
 	columns []*schema.Column
 	leading bool // the rows may leave out the last of the columns
@@ -36,6 +37,8 @@ type term struct {
 	items     []column       // one for each item of the SELECT list
 	expanded  map[int]string // see [binder.takeExpanded]
 	postponed *postponement
+	order     []string // the keys that it inherits for its ORDER BY
+	hidden    []string // the items that expose its sort keys
 }
 
 // query binds a query and returns its columns, or nil if they are unknown.
@@ -46,10 +49,13 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	passLocks(q)
 	b.findMasks(q)
 
+	// A reader that sorted would lock the rows beyond its LIMIT.
+	to.sorted = (to.sorted || to.source || to.cte != nil) && b.tracksOrder() && q.Locking == nil
+
 	terms := make([]term, len(q.Terms))
 	var rows [][]column
 	for i, n := range q.Terms {
-		terms[i] = b.term(n)
+		terms[i] = b.term(n, to.sorted && len(terms) == 1 && q.Order == nil)
 		rows = append(rows, terms[i].rows...)
 		if i == 0 && to.cte != nil {
 			to.cte.columns = widened(b.nameCTEColumns(to.cte, rows[0]))
@@ -59,6 +65,7 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 
 	columns := b.results(rows, to)
 	b.checkRecursion(to.cte, columns)
+	b.checkRecursiveTerms(q, to.cte)
 	noteTerms(q, terms, to.cte)
 	declaring := b.scope
 
@@ -66,21 +73,43 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 		b.scope = terms[0].scope
 	}
 
-	if b.plan.HasEffects {
+	if b.effects.calls != nil {
 		for i := range columns {
 			columns[i].pushdown = b.pushdownOf(q, terms, i)
 		}
 	}
 
 	b.order(q, columns, terms)
-	recurs := to.cte != nil && to.cte.recurs
-	offset := b.paging(q, !recurs && slices.ContainsFunc(terms, b.listsEffects))
+	offset := b.paging(q, to, !to.recurs() && slices.ContainsFunc(terms, b.listsEffects))
 	b.materializeAll(declaring)
+	columns = b.assemble(q, terms, columns, to, offset)
+
+	b.checkCopies(q)
+	b.noteShape(q)
+	for i, c := range columns {
+		columns[i].value = value{Type: c.Type, name: c.name, column: c.column, width: c.width,
+			enum: c.enum, elementEnum: c.elementEnum, numericAffinity: c.numericAffinity, base: c.base}
+	}
+	return columns
+}
+
+// assemble rewrites the structure of a query whose clauses are bound. It returns the columns with the hidden
+// sort keys.
+func (b *binder) assemble(q *syntax.Query, terms []term, columns []column, to destination, offset string) []column {
+	for i := range terms {
+		b.inheritOrder(q, &terms[i])
+	}
+
+	isExposed := true
+	if to.sorted && !to.recurs() && columns != nil {
+		columns, isExposed = b.exposeOrder(q, terms, columns)
+	}
+
 	postponed := b.postpone(q, terms[0], columns)
 	terms[0].postponed = postponed
-
 	for _, t := range terms {
 		b.finish(t, q)
+		b.writeOrder(q, t, to)
 	}
 
 	if b.parsedAsPostgreSQL() && to.cte != nil && to.cte.Recursive {
@@ -91,18 +120,19 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	b.lockRows(q, terms, postponed.withInputs(columns))
 	b.computeLast(q, postponed, columns, offset)
 
-	if !to.client && to.table == nil && !recurs {
-		b.preventFlattening(q, terms, to)
+	if b.hasExactTypes() && !to.client && q.Paging.Empty() && (!isExposed || b.sortsByVolatile(q, columns)) {
+		b.Wrap("", q, " LIMIT -1 OFFSET 0") // merged with an enclosing query, it would compute its keys again
+	}
+	if !isExposed {
+		columns = b.numberRows(q, columns)
 	}
 
-	b.checkCopies(q)
-	b.noteShape(q)
-	for i, c := range columns {
-		columns[i].value = value{Type: c.Type, name: c.name, column: c.column, width: c.width,
-			enum: c.enum, elementEnum: c.elementEnum, numericAffinity: c.numericAffinity, base: c.base}
-	}
+	b.fenceQuery(q, terms, to)
 	return columns
 }
+
+// recurs reports whether the query defines a CTE that refers to itself.
+func (to destination) recurs() bool { return to.cte != nil && to.cte.recurs }
 
 // noteTerms records how often and how far the terms of a query run. c is the CTE that it defines, or nil.
 func noteTerms(q *syntax.Query, terms []term, c *cte) {
@@ -120,18 +150,6 @@ func (b *binder) noteShape(q *syntax.Query) {
 	}
 	if b.scope.hasAggregateOrWindow {
 		b.lastAggregating = q
-	}
-}
-
-// preventFlattening keeps SQLite from copying a subquery's volatile expressions to each use of their
-// columns.
-func (b *binder) preventFlattening(q *syntax.Query, terms []term, to destination) {
-	needed := b.hasExactTypes() && slices.ContainsFunc(terms, func(t term) bool { return t.scope.volatile })
-	if b.hasEffect(q) {
-		needed = !to.source
-	}
-	if needed {
-		b.Replace(q, pgrewrite.Unflattened("("+b.Text(q)+")"))
 	}
 }
 
@@ -153,14 +171,14 @@ func widened(columns []column) []column {
 }
 
 // term binds a SELECT, VALUES or a query in parentheses, in a scope of its own. [binder.finish] rewrites
-// its structure later, when the types of all terms agree.
-func (b *binder) term(n syntax.Node) term {
+// its structure later, when the types of all terms agree. sorted asks a query in parentheses for its sort keys.
+func (b *binder) term(n syntax.Node, sorted bool) term {
 	defer b.leave(b.enter())
 
 	t := term{node: n, scope: b.scope}
 	switch n := n.(type) {
 	case *syntax.Subquery:
-		t.rows = [][]column{b.operandOfUnion(n)}
+		t.rows = [][]column{b.operandOfUnion(n, sorted)}
 	case *syntax.Values:
 		b.scope.inSelectList = b.parsedAsPostgreSQL() && len(n.Rows) == 1
 		b.scope.clause = "VALUES"
@@ -181,6 +199,8 @@ func (b *binder) term(n syntax.Node) term {
 
 		b.scope.qualifies = true
 		b.sources(n.Sources)
+		b.scope.selection = n
+		b.noteInputOrder()
 		b.scope.outputs = true
 		b.scope.hasKeys = !n.Grouping.Empty()
 		b.scope.results, t.items = b.items(n.Items)
@@ -377,7 +397,7 @@ func (b *binder) order(q *syntax.Query, columns []column, terms []term) {
 
 		if single {
 			b.ordering(key, b.sortValue(key.X, c, s.DistinctOn != nil))
-		} else if c != nil && c.ranked() && c.elementEnum == "" { // stored views may sort arrays of an enum as text
+		} else if c != nil && c.ranked() && (c.elementEnum == "" || b.isNew()) {
 			b.check(key, pgsql.Unsupported("sorting a UNION by a column of this type",
 				"move the UNION into a subquery in FROM"))
 		} else if c != nil {
@@ -480,7 +500,7 @@ func (b *binder) ordering(key *syntax.Ordering, v value) {
 
 // paging binds LIMIT and OFFSET. If the rows that OFFSET skips must be computed, it makes the query
 // return them too, and returns the SQL of their number.
-func (b *binder) paging(q *syntax.Query, computesSkipped bool) (skipped string) {
+func (b *binder) paging(q *syntax.Query, to destination, computesSkipped bool) (skipped string) {
 	count := func(n syntax.Node, clause, otherwise string) string {
 		if n == nil {
 			return otherwise
@@ -502,7 +522,9 @@ func (b *binder) paging(q *syntax.Query, computesSkipped bool) (skipped string) 
 		return offset
 	}
 
-	if !q.PlainPaging {
+	// Without an OFFSET, SQLite may apply the LIMIT after the ORDER BY of an enclosing query.
+	isRelation := to.source || to.operand || to.cte != nil
+	if !q.PlainPaging || b.hasExactTypes() && (isRelation && q.Order == nil || b.isVolatile(q)) {
 		b.Replace(q.Paging, "LIMIT "+limit+" OFFSET "+offset)
 	}
 	return ""
@@ -523,6 +545,7 @@ func (b *binder) finish(t term, q *syntax.Query) {
 		}
 	case *syntax.Select:
 		b.checkKeys(n, q.Order, t.scope.results)
+		b.checkRandomKeys(n, t.scope.results)
 		b.checkGroups(n, t.scope)
 		if b.hasExactTypes() {
 			b.aggregateAll(n, t)
@@ -530,6 +553,9 @@ func (b *binder) finish(t term, q *syntax.Query) {
 
 		t.expanded = b.takeExpanded(n, t)
 		b.label(n.Items, t.items)
+		if t.hidden != nil {
+			b.Wrap("", n.Items[len(n.Items)-1], ", "+strings.Join(t.hidden, ", "))
+		}
 		if p := t.postponed; p != nil && p.inputs != nil {
 			b.Wrap("", n.Items[len(n.Items)-1], ", "+strings.Join(p.inputs, ", "))
 		}

@@ -68,5 +68,7 @@ func (b *binder) collect(c invocation, o *overload) {
 	}
 
 	b.separateAggregate(c)
+	b.sortAggregate(c)
+	b.expectStored(literal(o.Key()))
 	b.Replace(c.Name, "json_group_array")
 }

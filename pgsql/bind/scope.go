@@ -22,7 +22,8 @@ type scope struct {
 
 	// These apply to PostgreSQL's rules.
 	grouping
-	volatile    bool    // the SELECT list has a function that may return another value at each call
+	sorting
+	volatile    bool    // the SELECT list has a volatile call, also within a subquery
 	expandsLast bool    // the arrays are expanded after grouping and windows
 	first       int     // the relations before this one cannot be referred to at present
 	star        []match // the columns of *
@@ -45,7 +46,8 @@ type relation struct {
 	optional bool          // on the nullable side of an outer join
 	table    *schema.Table // the table or view, under PostgreSQL's rules
 	named    *schema.Table // the table that a change names, which may be a partition of table
-	fence    *fence        // set if it has effects
+	fence    *fence        // set if it is volatile
+	oneRow   bool          // it cannot have several rows
 	snapshot *snapshot     // set if the statement reads a copy
 }
 
@@ -58,7 +60,9 @@ type column struct {
 	hidden  bool   // omitted from *
 	merged  bool   // joined by USING, so omitted from * but not from table.*
 
-	pushdown pushdown
+	pushdown  pushdown
+	sortPlace int    // its place among the keys by which the rows are sorted, from 1; 0 if it is none
+	direction string // of that key
 
 	// These apply to PostgreSQL's rules.
 	stored       string    // its name in SQLite, if that differs

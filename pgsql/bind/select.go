@@ -86,6 +86,7 @@ func (b *binder) parts(n *syntax.Select, q *syntax.Query, t term) (s pgrewrite.S
 
 	s.Window = between(end, n.To)
 	if len(q.Terms) > 1 {
+		s.Order = t.order
 		return s, n.Span
 	}
 
@@ -93,6 +94,7 @@ func (b *binder) parts(n *syntax.Select, q *syntax.Query, t term) (s pgrewrite.S
 		s.Order = append(s.Order, b.Text(key))
 	}
 
+	s.Order = append(s.Order, t.order...)
 	s.Paging = b.Text(q.Paging)
 	return s, through(n, q)
 }
@@ -145,6 +147,9 @@ func (b *binder) takeExpanded(n *syntax.Select, t term) map[int]string {
 func (b *binder) expandLast(n *syntax.Select, q *syntax.Query, t term) {
 	s, all := b.parts(n, q, t)
 	b.Replace(all, s.ExpandLast(call("zip", t.scope.arrays[0]...), t.scope.set, t.expanded))
+	if len(q.Terms) > 1 && t.order != nil {
+		b.Wrap("SELECT * FROM (", all, ") WHERE true")
+	}
 }
 
 // With grouping sets, each use of a key outside of aggregates is NULL in the sets that lack the key.
@@ -209,7 +214,9 @@ func (b *binder) masked(v value) value {
 		return v
 	}
 
+	v = b.coerce(v, text)
 	b.Replace(v.node, m.Choose(b.sql(v), "NULL"))
+	v.constant = nil
 	v.notNull, v.column = false, false
 	return v
 }

@@ -56,6 +56,8 @@ func (b *binder) sessionValue(name string) string {
 		return literal(b.Constants[name])
 	case name == "current_schema":
 		sql = b.currentSchema()
+	case sql == sessionValues["current_user"]:
+		b.expectStored(sql)
 	case b.stored && sql == sessionValues["current_database"]: // the sessions of earlier releases lack the setting
 		sql = "coalesce(" + sql + ", " + literal(b.Constants[name]) + ")"
 	}

@@ -75,7 +75,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 	}
 
 	table := s.Table
-	isCommon := false
+	isCommon, isVolatile := false, false
 	switch n := s.Table.(type) {
 	case nil:
 		r.columns = b.namedJoin(s)
@@ -86,14 +86,18 @@ func (b *binder) relation(s *syntax.Source) *relation {
 			r.columns = b.refer(s, c)
 			b.noteCommonScan(s)
 			isCommon = true
+			r.oneRow = c.oneRow || c.Query != nil && b.hasOneRow(c.Query)
 		} else {
 			r.columns, r.table = b.lookupTable(n)
 			b.readTable(n, s.Alias, r.table)
 			b.nameApart(s, r)
-			b.inlineView(s, r.name, r.table)
+			b.readView(s, r)
+			isVolatile = b.views[r.table].needsFence && b.hasExactTypes()
 		}
 	case *syntax.Subquery:
 		r.columns = b.query(n.Query, destination{source: !s.Lateral})
+		r.oneRow = b.hasOneRow(n.Query)
+		isVolatile = b.unfenced == n.Query
 		if s.Lateral && r.columns != nil {
 			r.columns = b.lateral(s, n.Query, renamed(r.columns, s.Columns))
 			return r
@@ -106,6 +110,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 		}
 		if !b.isMail(n.Name) && b.isFunction(n.Name.Name) {
 			r.columns = b.setInFrom(s, n, r.name)
+			r.oneRow = !b.returnsRows(n.Name.Name) && !recordFunctions.Has(n.Name.Name)
 			return r
 		}
 
@@ -135,7 +140,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 		}
 	}
 
-	if !isCommon {
+	if isVolatile || !isCommon && b.hasEffect(s) {
 		b.fenceSource(s, r)
 	}
 	return r
@@ -241,8 +246,17 @@ func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
 	isCall := n.To < len(b.tree.Tokens) && b.tree.Tokens[n.To].Is("(") &&
 		!b.tree.Tokens[n.From-1].Is("INTO")
 	if b.parsedAsPostgreSQL() && missing && !isCall {
+		if b.System == nil && (namespace.IsSystem(n.Qualifier) || strings.HasPrefix(n.Name, "pg_")) {
+			b.check(n, errNoCatalog(n.Name))
+		}
 		b.check(n, hint.MissingRelation(b.Schema, "relation", namespace.Of(b.tree, n)))
 	}
+}
+
+// errNoCatalog returns the error for a name of the catalogue in a function that runs without a session.
+func errNoCatalog(name string) error {
+	return pgsql.Unsupported("using "+name+" of the system catalogues in a function that a statement or a trigger calls",
+		"use DO or CALL, or SELECT the function by itself")
 }
 
 // lookupWork is the cost of a schema lookup.
@@ -261,13 +275,6 @@ func (b *binder) userTable(n *syntax.Name) *schema.Table {
 		b.plan.Tables = append(b.plan.Tables, b.rootOf(t))
 	}
 	return t
-}
-
-// view is a view that has been bound.
-type view struct {
-	columns    []column
-	sql        string // its translation if it has effects, or depends on the search path
-	hasEffects bool
 }
 
 // originOf identifies column i of a table, if the catalogue of a postgresql database lists that.

@@ -196,6 +196,9 @@ func (b exactTyping) coerceOpen(v value, to types.Type) value {
 	default:
 		constant, err := v.In(b.Zone).Parse(written)
 		b.check(v.node, err)
+		if v.IsZoned() || v.Element().IsZoned() {
+			constant = b.timeAsStored(written, constant)
+		}
 		name := v.name
 		v = b.replaceByConstant(v.node, constant, v.Type)
 		v.name = name
@@ -278,8 +281,8 @@ func aliased(list []string, columns []column) string {
 }
 
 // operandOfUnion binds a query in parentheses that is a term of another. Its literals stay open.
-func (b *binder) operandOfUnion(n *syntax.Subquery) []column {
-	columns := b.query(n.Query, destination{})
+func (b *binder) operandOfUnion(n *syntax.Subquery, sorted bool) []column {
+	columns := b.query(n.Query, destination{operand: true, sorted: sorted})
 	b.rules.makeEditable(n, columns)
 
 	s, single := n.Query.Terms[0].(*syntax.Select)
@@ -375,6 +378,10 @@ var absentTypes = syntax.NewKeywords(`bit varbit money xml timetz time interval 
 // PostgreSQL lacks, checks the labels of enums, and names the result as PostgreSQL does.
 func (b exactTyping) plainCast(n *syntax.Cast) value {
 	to, enum := b.castTarget(n.Type)
+	if to.Is(types.Time) {
+		b.ignoreYear(n.X)
+	}
+
 	var v value
 	if list, ok := n.X.(*syntax.Array); ok && to.IsArray() {
 		v = b.arrayOf(list, to.Element())

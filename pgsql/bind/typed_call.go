@@ -73,6 +73,10 @@ func (exactTyping) usesClockWord(string) bool    { return true }
 // checkFunction refuses a function that no family of [binder.call] has bound, unless it is one of the
 // catalogue, a session value or an advisory lock.
 func (b exactTyping) checkFunction(c invocation) {
+	if b.System == nil && (strings.HasPrefix(c.name, "to_reg") || strings.HasPrefix(c.name, "pg_get_")) {
+		b.check(c, errNoCatalog(c.name+"()"))
+	}
+
 	inCatalog := b.System != nil && b.System.Signature(c.name) != ""
 	if !inCatalog && !b.isSessionValue(c.name) && !strings.Contains(c.name, "_advisory_") {
 		b.check(c, pgfunc.Mismatch("42883", "does not exist", c.name, false, typesOf(c.args)))
@@ -91,10 +95,15 @@ func (exactTyping) constantType(name string) types.Type {
 func (b *binder) overload(n syntax.Node, name string, args []value) pgfunc.Match {
 	m, err := pgfunc.Resolve(name, typesOf(args))
 	b.check(n, err)
+
+	ignoresCase := patternSearches.Has(name) && b.ignoresCase(name, args)
 	for i, arg := range args {
 		args[i] = b.rules.argument(arg, m.Param(i))
 	}
 
+	if ignoresCase {
+		b.Wrap("('(?i)' || (", args[1].node, "))")
+	}
 	if b.wantsExactWords(name, m) {
 		b.useExactWords(args[0], args[1])
 	}
@@ -236,7 +245,10 @@ func (b *binder) pgfuncCall(c invocation) (value, bool) {
 		return b.converted(v, to, pgfunc.Explicit), true
 	case len(c.args) == 1 && hasField(c.args[0], c.name) && !pgfunc.Exists(c.name): // name(x) is (x).name
 		return b.selectField(&syntax.Field{Span: c.Span, Name: c.name}, c.args[0]), true
+	case searches.Has(c.name) && b.ignoresCase(c.name, c.args):
+		return b.searchIgnoringCase(c), true
 	case pgfunc.Exists(c.name):
+		b.supplyYear(c)
 		return b.overloaded(c, c.name, c.args...), true
 	case to.Known() && to.Info().Name == c.name && len(c.args) == 1 && !to.IsReference() &&
 		pgfunc.CastContext(c.args[0].Type, to) != pgfunc.Never:
@@ -293,6 +305,7 @@ func (b *binder) conditionalCall(c invocation) value {
 	switch sqls := b.sqls(c.args); {
 	case len(sqls) == 1:
 		b.Replace(c, "("+sqls[0]+")")
+		v.numericAffinity = c.args[0].numericAffinity
 	case c.name == "greatest", c.name == "least":
 		t := v.Type
 		checkSortable(t)
@@ -376,9 +389,13 @@ func (b *binder) aggregateCall(c invocation) value {
 	}
 
 	b.separateAggregate(c)
+	if strings.HasSuffix(c.name, "_agg") {
+		b.sortAggregate(c)
+	}
+
 	sql := func() string {
 		return m.ExpandCall(c.Over, func(name string) string {
-			b.Replace(c.Name, name)
+			b.Replace(c.Name, b.shiftByOffset(c, name))
 			return b.Text(c)
 		})
 	}

@@ -1,61 +1,161 @@
 package bind
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
 	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql"
+	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
 
-// SQLite measures a RANGE frame only in numbers. So the key of such a frame becomes a float, or
-// microseconds if it is a time, and so do the offsets.
+// SQLite measures a RANGE frame only in its own numbers. So the key and the offsets of such a frame become
+// whole numbers of a small unit, unless the key is a float.
+
+// frameScale is the number of decimals in which a numeric key without a declared scale is measured.
+const frameScale = 6
 
 func isFrameEdge(t syntax.Token) bool { return t.Is("PRECEDING") || t.Is("FOLLOWING") }
 
-// frameKey converts the key of a window if a RANGE frame with an offset follows it.
-func (b exactTyping) frameKey(key *syntax.Ordering, v value) value {
-	rest := b.tree.Tokens[key.To:]
-	measured := false
-	for i := 1; i < len(rest) && rest[0].Is("RANGE") && !rest[i].Is(")") && !measured; i++ {
-		measured = rest[i].Is("(") || isFrameEdge(rest[i]) && !rest[i-1].Is("UNBOUNDED")
-	}
-
-	switch {
-	case !measured || v.IsInteger():
-		return v
-	case v.IsNumber():
-		return b.converted(v, float, pgfunc.Explicit)
-	case v.IsZoned() && b.zoneSQL() != pgfunc.UTC, !v.IsMoment():
-		b.check(key, pgsql.Unsupported("RANGE with an offset for this key", "order by a timestamp"))
-	}
-
-	b.Replace(v.node, call("interval_length", call("timestamp_diff", b.sql(v), "'1970-01-01'")))
-	return value{Type: bigint, node: v.node}
+func (b *binder) tokenAfter(n syntax.Node) syntax.Token {
+	return (&syntax.Cursor{Tokens: b.tree.Tokens, At: n.Extent().To}).Peek(0)
 }
 
-// frameOffset converts a value if it is the offset of a frame.
-func (b exactTyping) frameOffset(v value) value {
-	if rest := b.tree.Tokens[v.node.Extent().To:]; len(rest) == 0 || !isFrameEdge(rest[0]) {
-		return v
-	}
-
-	if written, ok := v.constant.(string); ok && v.open && strings.ContainsFunc(written, isLetter) {
-		v = b.coerce(v, interval)
-	}
-
-	switch v = b.coerce(v, bigint); {
-	case v.Is(types.Numeric):
-		return b.converted(v, float, pgfunc.Explicit)
-	case v.Is(types.Interval):
-		span, err := types.ParseSpan(types.String(v.constant))
-		if err != nil || span.Months != 0 {
-			b.check(v.node, pgsql.Unsupported("this offset of a frame", "give a constant number of days"))
+// windows binds the expressions of FILTER, OVER or WINDOW.
+func (b *binder) windows(parts []syntax.Node) {
+	for len(parts) > 0 {
+		end := 1
+		for end < len(parts) && b.isOffsetAfter(parts[end-1], parts[end]) {
+			end++
 		}
-		return b.replaceByConstant(v.node, span.Length(), bigint)
+
+		key, isKey := parts[0].(*syntax.Ordering)
+		if isKey && end > 1 && b.hasExactTypes() && b.tokenAfter(key).Is("RANGE") {
+			b.ordering(key, b.rangeFrame(b.expr(key.X), b.exprs(parts[1:end])))
+			parts = parts[end:]
+			continue
+		}
+
+		if v := b.expr(parts[0]); b.hasExactTypes() && isFrameEdge(b.tokenAfter(v.node)) {
+			b.converted(v, bigint, pgfunc.Assignment)
+		}
+		parts = parts[1:]
 	}
-	return v
 }
 
-func isLetter(r rune) bool { return r|0x20 >= 'a' && r|0x20 <= 'z' }
+// isOffsetAfter reports whether n is an offset in the same window as the expression before it.
+func (b *binder) isOffsetAfter(before, n syntax.Node) bool {
+	closes := func(t syntax.Token) bool { return t.Is(")") }
+	return isFrameEdge(b.tokenAfter(n)) && !slices.ContainsFunc(b.tree.Tokens[before.Extent().To:n.Extent().From], closes)
+}
+
+// rangeFrame converts the bound key and offsets of a RANGE frame, and returns the key.
+func (b *binder) rangeFrame(key value, offsets []value) value {
+	switch {
+	case key.IsMoment():
+		return b.rangeOfTimes(key, offsets)
+	case key.Is(types.Numeric):
+		return b.rangeOfNumerics(key, offsets)
+	case !key.IsNumber():
+		b.check(key.node, pgsql.Unsupported("RANGE with an offset for this key", "order by a timestamp"))
+	}
+
+	for _, offset := range offsets {
+		if offset = b.coerce(offset, bigint); !offset.IsInteger() {
+			b.converted(offset, float, pgfunc.Explicit)
+		}
+	}
+	if key.IsInteger() {
+		return key
+	}
+	return b.converted(key, float, pgfunc.Explicit)
+}
+
+// rangeOfNumerics is rangeFrame for a numeric key. A value that is no whole number of units fails, except in a
+// view, which has always measured it as a float.
+func (b *binder) rangeOfNumerics(key value, offsets []value) value {
+	scale := frameScale
+	if key.Sized {
+		scale = min(int(key.Scale), 3*frameScale)
+	}
+	for _, offset := range offsets {
+		_, decimals, _ := strings.Cut(types.String(offset.constant), ".")
+		scale = max(scale, len(decimals))
+	}
+
+	unit := "1" + strings.Repeat("0", scale)
+	for _, offset := range offsets {
+		if offset.constant == nil {
+			b.Wrap("(", b.coerce(offset, bigint).node, ") * "+unit)
+			continue
+		}
+
+		whole, decimals, _ := strings.Cut(types.String(b.coerce(offset, numeric).constant), ".")
+		units, err := bigint.Parse(whole + decimals + strings.Repeat("0", max(scale-len(decimals), 0)))
+		b.check(offset.node, err)
+		b.Replace(offset.node, literal(units))
+	}
+
+	units, _ := b.operation("*", operand{b.sql(key), key.Type}, operand{literal(unit), numeric.Exact()})
+	inexact := schema.Failure("0A000", "a key of a RANGE frame has too many digits: round it, or cast it to float8")
+	if b.stored {
+		inexact = pgfunc.CastSQL(units, numeric.Exact(), float.Exact(), pgfunc.Explicit, pgfunc.UTC)
+	}
+
+	whole := "CAST(" + units + " AS INTEGER)"
+	b.Replace(key.node, "iif("+collated(units, numeric.Exact())+" IS "+whole+" || '', "+whole+", "+inexact+") COLLATE BINARY")
+	return value{Type: bigint, node: key.node}
+}
+
+// rangeOfTimes is rangeFrame for a date or a time. Days of a timestamptz are measured on the session's clock.
+// That is exact unless a row or its bound meets a change of the clock, and then the statement fails.
+func (b *binder) rangeOfTimes(key value, offsets []value) value {
+	at := operand{b.sql(key), key.Type}
+	local := func(sql string) string {
+		return pgfunc.CastSQL(sql, timestamptz.Exact(), timestamp.Exact(), pgfunc.Explicit, b.zoneSQL())
+	}
+	zoned := func(sql string) string {
+		return pgfunc.CastSQL(sql, timestamp.Exact(), timestamptz.Exact(), pgfunc.Explicit, b.zoneSQL())
+	}
+
+	hasDays := false
+	tests := []string{zoned(local(at.sql)) + " IS " + at.sql}
+	for _, offset := range offsets {
+		span := b.frameSpan(offset)
+		hasDays = hasDays || span.Days != 0
+
+		sign := "+"
+		if b.tokenAfter(offset.node).Is("PRECEDING") != b.tokenAfter(key.node).Is("DESC") {
+			sign = "-"
+		}
+		bound, _ := b.operation(sign, at, operand{literal(span.String()), interval.Exact()})
+		tests = append(tests, fmt.Sprint(microseconds(local(bound)), " IS ", microseconds(local(at.sql)), sign, " ", span.Length()))
+	}
+
+	b.Replace(key.node, microseconds(at.sql))
+	if hasDays && key.IsZoned() && b.zoneSQL() != pgfunc.UTC {
+		b.Replace(key.node, "iif("+strings.Join(tests, " AND ")+", "+microseconds(local(at.sql))+", "+schema.Failure("0A000",
+			"a RANGE frame of days begins or ends in an hour that the clock skips or repeats: give the offset in hours, "+
+				"or cast the key to timestamp")+")")
+	}
+	return value{Type: bigint, node: key.node}
+}
+
+// frameSpan replaces an offset by its microseconds, and returns it.
+func (b *binder) frameSpan(offset value) types.Span {
+	offset = b.coerce(offset, interval)
+	span, err := types.ParseSpan(types.String(offset.constant))
+	if err != nil || span.Months != 0 || !offset.Is(types.Interval) {
+		b.check(offset.node, pgsql.Unsupported("this offset of a frame", "give a constant number of days"))
+	}
+
+	b.Replace(offset.node, literal(span.Length()))
+	return span
+}
+
+func microseconds(sql string) string {
+	return call("interval_length", call("timestamp_diff", sql, "'1970-01-01'"))
+}

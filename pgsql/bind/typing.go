@@ -59,8 +59,6 @@ type expressionRules interface {
 	field(*syntax.Field) value
 	plainCast(*syntax.Cast) value
 	caseResult(n *syntax.Case, results []value) value
-	frameKey(*syntax.Ordering, value) value
-	frameOffset(value) value
 
 	// complete is the last step for each expression.
 	complete(value) value

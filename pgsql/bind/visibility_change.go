@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/internal/pgsql/routine"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/schema"
@@ -61,7 +62,7 @@ func (b *binder) mustStream(c *change) bool {
 	if c.Verb == "INSERT" {
 		return c.insertsMany && b.readByVolatile(c, func(use *routineUse) bool { return use.token < c.Rows.To })
 	}
-	if b.EarlierLeader && slices.ContainsFunc(c.Set, sharesSubquery) {
+	if b.EarlierLeader && slices.ContainsFunc(c.Set, pgrewrite.SharesSubquery) {
 		return false
 	}
 	if b.triggersRepeatSubquery(c) {
@@ -75,30 +76,12 @@ func (b *binder) mustStream(c *change) bool {
 	return b.lateTests(c) != nil || c.computesFirst && (b.readByVolatile(c, isAssigned) || b.readByTriggers(c))
 }
 
-// triggersRepeatSubquery reports whether the columns of an UPDATE could come from different rows of one
+// triggersRepeatSubquery reports whether the columns of a SET could come from different rows of one
 // subquery. Unless the change is streamed, the call of its triggers has a copy of that for each column.
 func (b *binder) triggersRepeatSubquery(c *change) bool {
 	takesRow := func(g *routine.Trigger) bool { return g.Row && g.Timing == routine.Before && g.Fires("UPDATE") }
-	return c.Verb == "UPDATE" && slices.ContainsFunc(c.Set, b.sharesVolatileSubquery) &&
-		slices.ContainsFunc(routine.Triggers(c.table), takesRow)
-}
-
-// sharesSubquery reports whether several columns take their values from one subquery.
-func sharesSubquery(a syntax.Assignment) bool {
-	_, isSubquery := a.X.(*syntax.Subquery)
-	return isSubquery && len(a.Columns) > 1
-}
-
-// sharesVolatileSubquery is like sharesSubquery, for a subquery that may be volatile.
-func (b *binder) sharesVolatileSubquery(a syntax.Assignment) bool {
-	if !sharesSubquery(a) {
-		return false
-	}
-
-	// A view or a CTE may hide a volatile call.
-	isInside := func(token int) bool { return within(token, a.X) }
-	isView := func(s scan) bool { return isInside(s.token) && s.table.Kind == "view" }
-	return b.callsIn(a.X) != nil || slices.ContainsFunc(b.accesses.scans, isView) || slices.ContainsFunc(b.accesses.commonScans, isInside)
+	isVolatile := func(a syntax.Assignment) bool { return pgrewrite.SharesSubquery(a) && b.isVolatile(a.X) }
+	return slices.ContainsFunc(c.Set, isVolatile) && slices.ContainsFunc(routine.Triggers(c.table), takesRow)
 }
 
 // lateTests returns the conjuncts of WHERE that must see the rows written so far. In a join there are none,

@@ -19,7 +19,7 @@ type cte struct {
 	recurs  bool     // it refers to itself
 	alias   string   // its name in SQLite, if that differs
 
-	// These apply if it has effects.
+	// These apply if it is volatile.
 	readers      []*scope
 	oneRow       bool
 	materialized bool
@@ -113,6 +113,24 @@ func (b *binder) checkRecursion(c *cte, columns []column) {
 	}
 }
 
+// checkRecursiveTerms refuses DISTINCT after the UNION ALL of a recursive CTE. PostgreSQL applies it to all rows
+// of a round, and SQLite to the successors of one row.
+func (b *binder) checkRecursiveTerms(q *syntax.Query, c *cte) {
+	if c == nil || !c.recurs || !b.isNew() {
+		return
+	}
+
+	last := q.Terms[len(q.Terms)-1]
+	keepsAll := b.tree.Tokens[last.Extent().From-1].Is("ALL")
+	if enclosed, ok := last.(*syntax.Subquery); ok {
+		last = enclosed.Query.Terms[0]
+	}
+	if n, ok := last.(*syntax.Select); ok && n.Distinct && keepsAll {
+		b.check(n, pgsql.Unsupported("DISTINCT after the UNION ALL of a recursive query",
+			"write UNION; with a column that counts the rounds, it removes the same rows"))
+	}
+}
+
 // nameCTEColumns returns the columns of a CTE's query under the names that the CTE gives them.
 func (b *binder) nameCTEColumns(c *cte, columns []column) []column {
 	if !b.parsedAsPostgreSQL() || columns == nil {
@@ -159,13 +177,14 @@ func (b *binder) isVisible(c *cte) bool {
 // refer binds a reference to a CTE, and returns its columns.
 func (b *binder) refer(s *syntax.Source, c *cte) []column {
 	c.recurs = c.recurs || c.stage == recursing
+	b.scope.recurs = b.scope.recurs || c.stage == recursing
 	if b.parsedAsPostgreSQL() {
 		b.define(c)
 		b.checkReference(s, c)
 	}
-	if c.stage == bound && c.Query != nil && b.hasEffect(c) {
+	if c.stage == bound && c.Query != nil && b.isVolatile(c) {
 		c.readers = append(c.readers, b.scope)
-		b.noteVolatile(s.Table, true)
+		b.noteVolatile(s.Table, b.hasEffect(c))
 	}
 
 	if c.alias != "" && s.Alias == nil && s.Columns == nil {

@@ -40,7 +40,7 @@ func TestBounds(t *testing.T) {
 		"jsonb_contains": {long, long}, "translate": {long, long, ""},
 		"array_to_string": {"{NULL" + strings.Repeat(",NULL", 99) + "}", "", make([]byte, 1<<20)},
 		"regexp_group":    {strings.Repeat("a", 10_000), strings.Repeat("(a?)", 999)},
-		"regexp_replace":  {strings.Repeat("a", 10_000), "a|b{999}", "", "g"},
+		"regexp_replace":  {strings.Repeat("a", 10_000), "a*c|a|b{999}", "", "g"},
 		"cast":            {ones, "numeric(0,999)[]", "text[]"},
 		"json_of":         {ones, "numeric(0,999)[]"},
 	} {

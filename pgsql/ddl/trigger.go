@@ -205,10 +205,10 @@ func (c routineChange) checkTrigger(t *schema.Table, g *routine.Trigger) {
 }
 
 // runWithTriggers runs a statement without the triggers of the tables that it changes, and then
-// installs them again. It fires those of TRUNCATE.
+// installs them again.
 func (c routineChange) runWithTriggers() {
 	var before []*schema.Table
-	if c.tree.PostgreSQL && (c.Verb == "ALTER" || c.Verb == "TRUNCATE" || c.Replace) {
+	if c.tree.PostgreSQL && (c.Verb == "ALTER" || c.Replace) {
 		for _, n := range c.Names {
 			if t := c.relation(namespace.Of(c.tree, n)); t != nil && routine.Triggers(t) != nil {
 				pgsql.Abort(c.db.Begin())
@@ -216,7 +216,6 @@ func (c routineChange) runWithTriggers() {
 			}
 		}
 	}
-	c.fireTruncate(before, routine.Before)
 	for _, t := range before {
 		c.execAll(routine.Install(t, nil))
 	}
@@ -225,15 +224,6 @@ func (c routineChange) runWithTriggers() {
 	c.dropOrphans(typed)
 	for _, t := range before {
 		c.adaptTriggers(t)
-	}
-	c.fireTruncate(before, routine.After)
-}
-
-func (c routineChange) fireTruncate(tables []*schema.Table, timing string) {
-	for _, t := range tables {
-		if c.Verb == "TRUNCATE" {
-			c.execAll([]string{routine.FireTruncate(t, timing)})
-		}
 	}
 }
 

@@ -3,6 +3,7 @@ package schema
 import (
 	"encoding/json"
 
+	"trivet/internal/pgsql/correction"
 	"trivet/pgsql/syntax"
 )
 
@@ -32,6 +33,9 @@ func (c DomainCheck) On(value string) string {
 		if t.Is("VALUE") {
 			w.Replace(syntax.Span{From: i, To: i + 1}, value)
 		}
+	}
+	if correction.IsMarked(c.Source) {
+		return correction.Mark(w.String())
 	}
 	return w.String()
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/partition"
 	"trivet/pgsql/syntax"
@@ -86,7 +87,7 @@ func (k IndexKey) String() string {
 	if k.Column != "" {
 		return syntax.Identifier(k.Column)
 	}
-	return k.Expr
+	return correction.Unmark(k.Expr)
 }
 
 // String returns the part of CREATE INDEX that follows the table's name.
@@ -106,7 +107,7 @@ func (x IndexInfo) String() string {
 		sql += " WITH (" + x.Options + ")"
 	}
 	if x.Predicate != "" {
-		sql += " WHERE " + x.Predicate
+		sql += " WHERE " + correction.Unmark(x.Predicate)
 	}
 	return sql
 }

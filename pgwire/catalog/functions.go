@@ -28,14 +28,12 @@ var invariants = []struct {
 		pg_index_column_has_property pg_is_other_temp_schema pg_is_wal_replay_paused`},
 	{"text", "UTF8", "pg_encoding_to_char getdatabaseencoding"},
 	{"int4", 6, "pg_char_to_encoding"},
-	{"int8", 0, "pg_my_temp_schema pg_stat_get_numscans pg_indexes_size"},
+	{"int8", 0, "pg_my_temp_schema pg_stat_get_numscans"},
 	{"text", "", "pg_tablespace_location"},
 	{"text", nil, `shobj_description pg_get_ruledef inet_server_addr
 		inet_client_addr pg_last_wal_receive_lsn pg_last_wal_replay_lsn
 		pg_last_xact_replay_timestamp`},
-	// SQLite does not count pages by table.
-	{"int8", nil, `pg_total_relation_size pg_relation_size pg_table_size pg_tablespace_size
-		inet_server_port inet_client_port`},
+	{"int8", nil, "pg_tablespace_size inet_server_port inet_client_port"},
 }
 
 // Signature implements [bind.System].
@@ -91,6 +89,9 @@ func (c *query) functions() map[string]builtin.Function {
 	define("pg_database_size", "any -> int8", func(a builtin.Args) any {
 		return c.find("pg_database", "datname", a.Text(0))["size"]
 	})
+	define("pg_relation_size pg_table_size", "regclass text? -> int8", c.sizeOf(ownPages))
+	define("pg_indexes_size", "regclass -> int8", c.sizeOf(indexPages))
+	define("pg_total_relation_size", "regclass -> int8", c.sizeOf(ownPages+" OR "+indexPages))
 	define("pg_size_pretty", "int8 -> text", prettySize)
 	return all
 }

@@ -1,12 +1,15 @@
 package catalog
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/portable"
+	"trivet/internal/pgsql/sqltree"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -86,11 +89,57 @@ func numberConstant(text string) string {
 	return text
 }
 
-func (asWritten) Expression(_ *schema.Table, k *schema.Constraint) string {
+func (asWritten) Expression(t *schema.Table, k *schema.Constraint) string {
 	if k.Kind == syntax.Generated {
-		return portable.Enclosed(k.Owner.Generated)
+		return portable.Enclosed(correction.Unmark(k.Owner.Generated))
 	}
-	return portable.Enclosed(k.Source)
+	return portable.Enclosed(cmp.Or(amongStrings(t, k.Source), correction.Unmark(k.Source)))
+}
+
+// amongStrings returns PostgreSQL's form of column IN ('a', 'b') for a text or varchar column, and otherwise "".
+// ORMs recognise their enums by it.
+func amongStrings(t *schema.Table, source string) string {
+	tree, err := syntax.ParsePostgreSQL("SELECT " + source)
+	if err != nil {
+		return ""
+	}
+
+	in, ok := sqltree.Unparenthesized(tree.Root.(*syntax.Query).Terms[0].(*syntax.Select).Items[0].X).(*syntax.Among)
+	if !ok || !tree.Tokens[in.X.Extent().To].Is("IN") {
+		return ""
+	}
+	name, ok := in.X.(*syntax.Name)
+	if !ok {
+		return ""
+	}
+
+	var labels []string
+	for _, item := range in.List {
+		label, ok := item.(*syntax.Literal)
+		if !ok || label.Kind != syntax.String {
+			return ""
+		}
+		labels = append(labels, syntax.QuoteText(label.Value()))
+	}
+	return equalsAny(t.Column(name.Name), labels)
+}
+
+func equalsAny(c *schema.Column, labels []string) string {
+	if c == nil || c.Enum+c.Domain != "" || !c.Type.Is(types.Text, types.Varchar) {
+		return ""
+	}
+
+	column := syntax.Identifier(c.Name)
+	array := "ARRAY[" + strings.Join(labels, "::text, ") + "::text]"
+	if c.Type.Is(types.Varchar) {
+		column = "(" + column + ")::text"
+		array = "(ARRAY[" + strings.Join(labels, "::character varying, ") + "::character varying])::text[]"
+	}
+
+	if len(labels) == 1 {
+		return column + " = " + labels[0] + "::text"
+	}
+	return column + " = ANY (" + array + ")"
 }
 
 func (p asWritten) Index(t *schema.Table, x schema.Index) (keys []string, definition string) {
@@ -101,7 +150,7 @@ func (p asWritten) Index(t *schema.Table, x schema.Index) (keys []string, defini
 		keys = append(keys, key.String())
 	}
 	if x.Predicate != "" {
-		x.Predicate = portable.Enclosed(x.Predicate)
+		x.Predicate = portable.Enclosed(correction.Unmark(x.Predicate))
 	}
 	return keys, x.IndexInfo.String()
 }

@@ -15,6 +15,7 @@ import (
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/internal/storage/cptr"
 	"trivet/internal/storage/cvalue"
+	"trivet/internal/storage/spill"
 	"trivet/internal/storage/stats"
 	"trivet/pgsql/schema"
 )
@@ -30,8 +31,9 @@ type conn struct {
 	heap       heap
 	statistics *stats.Collector
 
-	account      *int64 // whose statement is running, for the temporary files
-	stopSpilling func() // nil unless it is a client's read-only connection
+	account      *int64       // whose statement is running, for the temporary files
+	space        *spill.Space // for the temporary files of a write's functions
+	stopSpilling func()       // nil unless it is a client's read-only connection
 
 	tableSet   uintptr                   // a handle in tableSets, or 0
 	running    context.Context           // of the running statement, or nil

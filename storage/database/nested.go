@@ -9,6 +9,9 @@ import (
 	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/plpgsql"
 	"trivet/internal/pgsql/sqlfunc"
+	"trivet/internal/storage/spill"
+	"trivet/pgsql"
+	"trivet/pgsql/builtin"
 )
 
 // contextualFunctions holds the functions that use the connection, by their names without the prefix.
@@ -16,6 +19,7 @@ var contextualFunctions = func() map[string]sqlfunc.Function {
 	all := maps.Clone(sqlfunc.All)
 	maps.Copy(all, lockFunctions())
 	maps.Copy(all, plpgsql.Functions)
+	all["btree_size"] = sqlfunc.Function{Signature: "text -> int8", Kind: sqlfunc.Volatile, Body: btreeSize}
 	all[blockFunction] = sqlfunc.Function{Signature: "-> bool", Kind: sqlfunc.Writing, Body: runBlock}
 	return all
 }()
@@ -39,6 +43,19 @@ func (v *invocation) Context() *sqlfunc.Context {
 	}
 	return v.context
 }
+
+// btreeSize returns the bytes of a table's or an index's pages, which it reads.
+func btreeSize(caller sqlfunc.Connection, a builtin.Args) (size any) {
+	c := caller.(*invocation).c
+	defer func(before bool) { c.authorizer.internal = before }(c.authorizer.internal)
+	c.authorizer.internal = true
+
+	pgsql.Must(c.row("SELECT pgsize FROM dbstat('main', 1) WHERE name = ?", func(st *stmt) { size = st.int(0) }, a.Text(0)))
+	return size
+}
+
+// TemporaryFile implements [sqlfunc.Connection].
+func (v *invocation) TemporaryFile() *spill.File { return v.c.space.NewFileFor(v.c.account) }
 
 // Report implements [sqlfunc.Connection].
 func (v *invocation) Report() *sqlfunc.Report {

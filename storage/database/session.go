@@ -40,6 +40,7 @@ type Session struct {
 	mu                 sync.Mutex
 	tx                 *transaction
 	conflictedDuration time.Duration // duration of the last transaction if it lost a conflict, otherwise 0
+	isBehind           bool          // the last call of Before has not reached the leader
 	lastID             int64
 	caughtUp           uint64 // the last [Statement.Arrival] for which Before has succeeded
 }
@@ -70,7 +71,8 @@ func (s *Session) catchUp(ctx context.Context, arrival uint64) error {
 		return nil
 	}
 
-	if err := s.Before(ctx); err != nil {
+	s.isBehind = false
+	if err := s.Before(context.WithValue(ctx, catchingUp{}, s)); err != nil {
 		return err
 	}
 	s.caughtUp = max(s.caughtUp, arrival)
@@ -94,6 +96,7 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 	in.Viewer = s.Viewer.In(ctx)
 	in.Account = s.Account
 	in.knownVerb = verbOf(in.SQL)
+	defer s.warnIfBehind(&out)
 
 	if s.tx != nil {
 		return s.runTallied(ctx, in, sink)
@@ -125,6 +128,13 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 
 	out, err = s.autocommit(ctx, in, privilege, sink)
 	return out, rest, err
+}
+
+// warnIfBehind adds a warning to the outcome of a query that may have read an outdated state.
+func (s *Session) warnIfBehind(out *Outcome) {
+	if s.isBehind && out.Kind.ReadOnly && out.Kind.Needs == PrivilegeRead && s.lockingClient() == nil {
+		out.Warning = errBehind.Error()
+	}
 }
 
 // runReading executes a statement on a read-only connection, or reports that it writes.

@@ -3,6 +3,7 @@ package database
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"time"
 )
@@ -167,22 +168,35 @@ func (c *stepClient) cancelUntil(answered <-chan struct{}) {
 
 // CatchUp waits until this node has all that the leader has acknowledged. It is quicker than a
 // linearizable read, because the leader does not confirm its office with a majority. If the leader
-// cannot be reached, it returns without an error, so that reads continue. Concurrent callers share a request.
+// cannot be reached, it returns without an error, so that reads continue with a warning. Concurrent callers share a request.
 func (d *Database) CatchUp(ctx context.Context) error {
 	if !d.mayForward() {
 		return nil
 	}
 
 	err := d.catchUps.Do(ctx, func(ctx context.Context) error {
-		_, _, err := d.host.RunElsewhere(ctx,
+		_, asked, err := d.host.RunElsewhere(ctx,
 			[]Job{{Statements: make([]Statement, 1), Step: &step{Kind: stepCatchUp}}})
+		if !asked && d.mayForward() {
+			return errBehind
+		}
 		return err
 	})
 	if err != nil && ctx.Err() != nil {
 		return canceled(ctx)
 	}
+
+	if s, ok := ctx.Value(catchingUp{}).(*Session); ok {
+		s.isBehind = err != nil
+	}
 	return nil
 }
+
+// catchingUp is the context key of the session that calls its Before.
+type catchingUp struct{}
+
+var errBehind = errors.New("this node cannot reach the leader, so the answer may lack recent changes; " +
+	"SET trivet.consistency = linearizable to get an error instead")
 
 // keepLease renews the transaction's lease until stopLease is called.
 func (c *stepClient) keepLease() {

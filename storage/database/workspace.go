@@ -80,6 +80,7 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 	w.restrict()
 	w.heap.onBorrow = w.limitCapture
 	w.mailView = d.engine.Mail
+	w.space = d.engine.sorts
 	return w, nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/internal/pgsql/sqlfunc"
+	"trivet/internal/pgsql/unchecked"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
@@ -110,6 +111,7 @@ func (in *Import) fitDialect(postgreSQL bool) error {
 		return in.typeForPostgreSQL(&in.schema.tables[0])
 	case fromPostgreSQL && postgreSQL:
 		in.schema.createViewsEarly()
+		in.schema.suspendConstraints()
 		return in.fitIsolation()
 	case !fromPostgreSQL && !postgreSQL:
 		return nil
@@ -151,6 +153,16 @@ func (s *sqliteSchema) createViewsEarly() {
 	s.keys, s.tail = append(views, s.keys...), rest
 }
 
+// suspendConstraints lets the rows come back that would fail a constraint as new rows.
+func (s *sqliteSchema) suspendConstraints() {
+	for i, t := range s.tables {
+		s.tables[i].create = unchecked.Suspend(t.create)
+		if s.tables[i].create != t.create && !slices.Contains(s.tail, unchecked.ResumeSQL) {
+			s.tail = append(s.tail, unchecked.ResumeSQL)
+		}
+	}
+}
+
 // csvTypes maps the types of a CSV file's columns to PostgreSQL's.
 var csvTypes = map[string]string{"TEXT": "text", "DATE": "date", "TIMESTAMP": "timestamp",
 	"REAL": "numeric", "INTEGER": "bigint", "TIMESTAMPTZ": "timestamptz", "BOOLEAN": "boolean", "BLOB": "bytea"}
@@ -178,7 +190,7 @@ func DialectOf(path string) (name string, err error) {
 
 // standIn lets a SQLite file hold the schema of a postgresql database, whose checks and indexes may
 // call functions that only a node can run. It makes those return NULL, and turns checks off. An
-// import evaluates all of it again on the node. It does nothing for another schema.
+// import evaluates them on the node, but see package unchecked. It does nothing for another schema.
 func standIn(c *sqlite.Conn, definitions []string) error {
 	if !slices.Contains(definitions, dialect.Declaration(dialect.PostgreSQL)) {
 		return nil

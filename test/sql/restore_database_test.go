@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -37,4 +38,34 @@ func TestDatabaseComesBackFromABackup(t *testing.T) {
 	n.Wait("quarantining it", func() bool { return n.ListedDatabase().Quarantine != "" })
 	n.Command("", "database", "drop", "shop", "--yes")
 	restore("shop")
+}
+
+func TestRestoreKeepsRowsThatFailTheirConstraints(t *testing.T) {
+	t.Parallel()
+	n, backups := harness.NewNode(t), t.TempDir()
+	n.Command("", "database", "create", "shop", "--dialect", "postgresql")
+	n.Command("", "sql", "-d", "shop", "-c", `CREATE TABLE kind (id int PRIMARY KEY);
+		CREATE TABLE t (n int, kind int, starts timestamptz CHECK (starts >= now()), author text CHECK (author = current_user));
+		INSERT INTO t VALUES (-1, 7, now(), current_user);
+		ALTER TABLE t ADD CHECK (n > 0) NOT VALID, ADD FOREIGN KEY (kind) REFERENCES kind NOT VALID`)
+
+	n.BackUp(backups)
+	n.Command("", "restore", backups, "--database", "shop", "--as", "restored")
+
+	file := filepath.Join(t.TempDir(), "shop.sqlite")
+	n.Command("", "database", "export", "shop", file)
+	n.Command("", "database", "create", "imported", "--dialect", "postgresql")
+	n.Command("", "database", "import", "imported", file)
+
+	for _, name := range []string{"restored", "imported"} {
+		for sql, want := range map[string]string{
+			"SELECT n || '/' || kind FROM t":               "-1/7",
+			"INSERT INTO t (n) VALUES (-1)":                "t_n_check",
+			"INSERT INTO t (kind) VALUES (7)":              "t_kind_fkey",
+			"INSERT INTO t (starts) VALUES ('2000-01-01')": "t_starts_check",
+			"INSERT INTO t (author) VALUES ('other')":      "t_author_check",
+		} {
+			harness.WantAll(t, n.Outcome("sql", "-d", name, "-c", sql), want)
+		}
+	}
 }

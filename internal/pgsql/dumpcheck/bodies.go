@@ -3,6 +3,7 @@ package dumpcheck
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -31,7 +32,7 @@ func (r *Report) CheckBodies(c plpgsql.Compiler) (err error) {
 		table := pgsql.Must(s.Table(o.Name))
 		for _, g := range routine.Triggers(table) {
 			f := g.Routine(s)
-			fired[f] = true
+			maps.Copy(fired, routine.Of(s).Reached(f))
 			c.Report = r.reporter(f, " on "+o.Name)
 			reportError(c, c.Beside(o.Name).Trigger(table, g))
 		}
@@ -39,6 +40,7 @@ func (r *Report) CheckBodies(c plpgsql.Compiler) (err error) {
 
 	for _, f := range routine.Of(s).All() {
 		c.Report = r.reporter(f, "")
+		c.InTrigger = fired[f]
 		reportError(c, c.Beside(f.Name).Routine(f))
 		if f.Returns == routine.TriggerRow && !fired[f] {
 			c.Report(plpgsql.Finding{Unchecked: true, Err: &pgsql.Error{Message: "no trigger gives it a table"}})

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/altertable"
+	"trivet/internal/pgsql/correction"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -57,7 +58,7 @@ func readColumnClauses(r *reader, d *columnDefinition) {
 			d.Default = r.resolved(r.until(clauseWords...))
 		case r.Accept("GENERATED", "ALWAYS", "AS", "("):
 			r.At--
-			d.Generated = r.resolved(r.parenthesised())
+			d.Generated = correction.Mark(r.resolved(r.parenthesised()))
 			r.Expect("STORED")
 		case r.Sees("GENERATED"):
 			d.Identity, d.sequence = readIdentity(r)
@@ -199,12 +200,13 @@ func (t *table) setType(c *schema.Column, name, using, collation string) {
 	}
 	switch {
 	case c.Generated != "":
+		c.Generated = correction.Mark(c.Generated) // all values are computed again
 		t.rebuild = true
 	case t.old.Column(c.Name) == nil || t.values[c.Name] != "":
 		refuse("changing the type of a column that the statement has added or changed",
 			"use a statement for each change")
 	case !isCastOf(using, c.Name, name) || !altertable.Widens(old.Type, c.Type):
-		t.values[c.Name] = t.m.bindValue(cmp.Or(using, syntax.QuoteName(c.Name)), t.old, c.Type)
+		t.values[c.Name] = t.m.bindValue(correction.Mark(cmp.Or(using, syntax.QuoteName(c.Name))), t.old, c.Type)
 		c.Fallback = ""
 	}
 	if c.Identity != "" {

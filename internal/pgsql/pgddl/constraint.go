@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/altertable"
+	"trivet/internal/pgsql/correction"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -36,7 +37,7 @@ func readConstraint(r *reader, column []string) *constraint {
 	case r.Accept("UNIQUE"):
 		c.readKey(r, syntax.Unique)
 	case r.Accept("CHECK"):
-		c.Kind, c.Source = syntax.Check, r.resolved(r.parenthesised())
+		c.Kind, c.Source = syntax.Check, correction.Mark(r.resolved(r.parenthesised()))
 	case r.Sees("EXCLUDE"):
 		refuse("an exclusion constraint",
 			"use a unique index, or a trigger that takes pg_advisory_xact_lock() and then looks for an overlapping row")

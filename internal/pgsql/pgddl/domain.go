@@ -60,6 +60,10 @@ func (m *migration) saveDomain(d *schema.Domain) {
 	if c.Type.CompositeName() != "" {
 		refuse("a domain over a composite type", "put its checks on the columns")
 	}
+	for i := range d.Checks {
+		t.settleMark(&d.Checks[i].Source)
+	}
+
 	m.notes().Put(d.Note())
 	c.Domain = d.Name
 	t.render()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"trivet/internal/pgsql/altertable"
+	"trivet/internal/pgsql/routine"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -153,6 +154,8 @@ func readTruncate(r *reader) statement {
 		for _, name := range m.withReferrers(tables, cascade) {
 			emptied = append(emptied, m.stored(name))
 		}
+
+		m.fireTruncate(emptied, routine.Before)
 		for _, t := range slices.Backward(emptied) {
 			m.truncate(t)
 			for _, c := range t.Columns {
@@ -160,6 +163,15 @@ func readTruncate(r *reader) statement {
 					m.alterSequence(m.stored(c.Sequences[i]), sequenceOptions{numbers: map[string]*int64{"RESTART": nil}})
 				}
 			}
+		}
+		m.fireTruncate(emptied, routine.After)
+	}
+}
+
+func (m *migration) fireTruncate(tables []*schema.Table, timing string) {
+	for _, t := range tables {
+		if routine.Triggers(t) != nil {
+			m.exec(routine.FireTruncate(t, timing))
 		}
 	}
 }

@@ -49,6 +49,7 @@ func readIndex(r *reader, unique bool) statement {
 			return
 		}
 		t.addIndex(x)
+		x.markSources()
 		t.save()
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/partition"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -74,6 +75,10 @@ func (t *table) checkScheme() {
 	}
 	for _, key := range t.Partitioning.Keys {
 		t.requireSameKey(key)
+		if t.old == nil && t.m.HasLevel(correction.Level) && t.isCorrected(key) {
+			refuse("this expression as a partition key", "partition by a column")
+		}
+
 		b := t.m.bindStored(key, t.Table, types.Type{})
 		requireImmutable(b.sql, "partition key expression")
 		hashable := b.kind.IsInteger() || b.kind.Is(types.Text, types.Varchar, types.UUID, types.Bytea)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/routine"
 	"trivet/internal/pgsql/sqlfunc"
@@ -50,6 +51,10 @@ func (m *migration) bind(source string, temporary bool, f func(bind.Parts, *synt
 	b, err := func() (b bound, err error) {
 		defer pgsql.Recover(&err)
 		b.tree = pgsql.Must(env.Schema.Parse(source))
+		if correction.IsMarked(source) && len(source) == len(b.tree.Source) { // the parser blanks comments
+			b.tree.Source = source
+		}
+
 		parts := bind.NewParts(b.tree, env)
 		b.sql = parts.Text(f(parts, b.tree))
 		b.references = parts.References()
@@ -85,7 +90,7 @@ const selectWord = "SELECT "
 func soleExpression(tree *syntax.Tree) syntax.Node {
 	x := expression(tree)
 	if x == nil || tree.Params > 0 {
-		fail("42601", "%.60q is not a valid expression here", tree.Source[len(selectWord):])
+		fail("42601", "%.60q is not a valid expression here", correction.Unmark(tree.Source[len(selectWord):]))
 	}
 	if slices.ContainsFunc(tree.Tokens[1:], func(t syntax.Token) bool { return t.Is("SELECT") }) {
 		fail("0A000", "cannot use a subquery in a default, a check or an index")
@@ -121,14 +126,18 @@ func visibly(t *schema.Table) *schema.Table {
 	return &named
 }
 
-// bindQuery translates a query. temporary says whether it may read temporary tables, and stored
-// whether it is that of a view.
-func (m *migration) bindQuery(source string, temporary, stored bool) bound {
+// bindQuery translates a query. isNew says whether the statement has written it, so that it may read
+// temporary tables, and stored whether it is that of a view.
+func (m *migration) bindQuery(source string, isNew, stored bool) bound {
+	if isNew {
+		source = correction.Mark(source)
+	}
+
 	var columns []*schema.Column
-	b := m.bind(source, temporary, func(p bind.Parts, tree *syntax.Tree) syntax.Node {
+	b := m.bind(source, isNew, func(p bind.Parts, tree *syntax.Tree) syntax.Node {
 		q, ok := tree.Root.(*syntax.Query)
 		if !ok {
-			fail("42601", "%.60q is not a query", source)
+			fail("42601", "%.60q is not a query", correction.Unmark(source))
 		}
 		columns = p.Result(q, stored)
 		return q
@@ -158,7 +167,7 @@ func (b bound) edited(f func(r bind.Reference, text string) string) string {
 // frozen returns a query with each * replaced by its columns, so that it stays the same when a
 // table gets another column.
 func (b bound) frozen() string {
-	return b.edited(func(r bind.Reference, _ string) string { return r.Expansion })
+	return correction.Unmark(b.edited(func(r bind.Reference, _ string) string { return r.Expansion }))
 }
 
 // renamed returns the source after a table or its column has got another name. The names of result

@@ -91,6 +91,7 @@ func (t *table) isEmpty() bool {
 
 // save creates or changes the stored table.
 func (t *table) save() {
+	t.settleMarks()
 	if t.PartitionOf != "" {
 		t.requireInherited()
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -53,6 +54,11 @@ var timePart = lazyregexp.New(`(?s)"(?:\\.|[^"])*"?|\\"|(FM|fm|TM|tm)?(Month|Mon
 func timeParts(format string) [][]string {
 	bound(len(format), maxFormat)
 	return timePart.FindAllStringSubmatch(format, -1)
+}
+
+// ReadsYear reports whether a format has a year, or a field of another calendar than the usual one.
+func ReadsYear(format string) bool {
+	return slices.ContainsFunc(timeParts(format), func(part []string) bool { return strings.IndexAny(part[2], "YyIiJjCc") == 0 })
 }
 
 var quoting = lazyregexp.New(`(?s)\\(.)|"`)

@@ -102,7 +102,7 @@ func (s Select) DistinctOn(keys []string) string {
 		groups[i] = rows.add(key)
 	}
 	for _, key := range s.Order {
-		x, direction := cutDirection(key)
+		x, direction := CutDirection(key)
 		sorted.Order = append(sorted.Order, rows.add(x)+direction)
 	}
 	return fmt.Sprintf("SELECT %s FROM (SELECT *, row_number() OVER (PARTITION BY %s%s) AS pg_rank FROM %s) "+
@@ -171,7 +171,7 @@ func (s Select) ExpandLast(arrays, name string, expanded map[int]string) string 
 	}
 	var order []string
 	for _, key := range s.Order {
-		if x, direction := cutDirection(key); strings.Trim(x, "0123456789") != "" && !strings.Contains(x, name+".") {
+		if x, direction := CutDirection(key); strings.Trim(x, "0123456789") != "" && !strings.Contains(x, name+".") {
 			key = rows.add(x) + direction
 		}
 		order = append(order, key)
@@ -181,8 +181,8 @@ func (s Select) ExpandLast(arrays, name string, expanded map[int]string) string 
 		Paging: s.Paging}.String()
 }
 
-// cutDirection splits a key of ORDER BY after its expression.
-func cutDirection(key string) (x, direction string) {
+// CutDirection splits a key of ORDER BY after its expression.
+func CutDirection(key string) (x, direction string) {
 	tokens := syntax.Tokens(key)
 	if n := len(tokens); n > 2 && tokens[n-2].Is("NULLS") {
 		tokens = tokens[:n-2]

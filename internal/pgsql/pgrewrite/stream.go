@@ -66,7 +66,7 @@ func replaceAssigned(update string, replace func(value string) string) string {
 // replaceValues returns the SQL for each column of an assignment. A subquery for several columns passes
 // through replace as one value, so that it runs once and they all come from one row.
 func replaceValues(w *syntax.Writer, a syntax.Assignment, replace func(value string) string) (values []string) {
-	if !sharesSubquery(a) {
+	if !SharesSubquery(a) {
 		for i := range a.Columns {
 			values = append(values, replace(AssignedValue(w, a, i)))
 		}
@@ -80,8 +80,8 @@ func replaceValues(w *syntax.Writer, a syntax.Assignment, replace func(value str
 	return values
 }
 
-// sharesSubquery reports whether several columns take their values from one subquery.
-func sharesSubquery(a syntax.Assignment) bool {
+// SharesSubquery reports whether several columns take their values from one subquery.
+func SharesSubquery(a syntax.Assignment) bool {
 	row, isRow := a.X.(*syntax.Row)
 	return len(a.Columns) > 1 && (!isRow || len(row.Items) != len(a.Columns))
 }
@@ -97,7 +97,7 @@ func AssignedValue(w *syntax.Writer, a syntax.Assignment, i int) string {
 	switch {
 	case len(a.Columns) == 1:
 		return w.Text(a.X)
-	case sharesSubquery(a):
+	case SharesSubquery(a):
 		return selectFromSubquery(w, a, numbered(len(a.Columns))[i])
 	}
 	return w.Text(a.X.(*syntax.Row).Items[i])

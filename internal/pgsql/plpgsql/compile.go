@@ -21,6 +21,8 @@ type Compiler struct {
 	// Report, if set, gets each error in a statement, and each statement that is left out. The compilation
 	// then goes on.
 	Report func(Finding)
+	// InTrigger says that a trigger calls the routine.
+	InTrigger bool
 }
 
 // Session is a session of a database with the dialect postgresql.
@@ -130,7 +132,7 @@ func (r *dryRun) compileQuery(q *query) []routine.Field {
 	}
 	p := r.f.translate(q, r.Env, nil)
 	switch {
-	case r.Report != nil && r.Returns == routine.TriggerRow && !r.bindsWithoutSession(q):
+	case r.Report != nil && (r.InTrigger || r.Returns == routine.TriggerRow) && !r.bindsWithoutSession(q):
 		pgsql.Abort(pgsql.Unsupported("DDL, SET or a use of the catalogues in a trigger", "do it in DO or CALL"))
 	case p.Plan == nil:
 		r.leaveOut(q, p.verb+" is checked only when it runs")

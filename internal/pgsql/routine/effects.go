@@ -57,6 +57,13 @@ func (s *Set) Effects(r *Routine) Effects {
 	return e
 }
 
+// Reached returns r and the routines that it may call.
+func (s *Set) Reached(r *Routine) map[*Routine]bool {
+	seen := map[*Routine]bool{}
+	s.addEffects(r, &Effects{}, seen)
+	return seen
+}
+
 // IsStable reports whether the routine sees the tables as they were before the statement that calls it.
 // r may be nil.
 func (r *Routine) IsStable(s *schema.Schema) bool {

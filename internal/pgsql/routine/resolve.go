@@ -97,8 +97,20 @@ func ToHome(s *schema.Schema, source string) string {
 		if namespace.Bare(written) != written || s.Temporary != "" && exists(s, kind, s.Temporary+written) {
 			return written
 		}
+		if kind == namespace.Function {
+			requireOneSchema(s, written)
+		}
 		return resolveName(s, kind, written)
 	})
+}
+
+// requireOneSchema refuses the name of a function if its arguments would decide between schemas.
+func requireOneSchema(s *schema.Schema, written string) {
+	found := OnPath(s, written)
+	if slices.ContainsFunc(found, func(r *Routine) bool { return r.Name != found[0].Name }) {
+		pgsql.Abort(pgsql.Unsupported("a definition that calls "+written+"(), which several schemas of the search path have,",
+			"write the function's schema before its name"))
+	}
 }
 
 // FromHome returns a source that means on every path what the given one means on the home path.

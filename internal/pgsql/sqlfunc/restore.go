@@ -6,6 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fxamacker/cbor/v2"
+
+	"trivet/internal/storage/spill"
+	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -58,19 +62,35 @@ func (r *Restoration) UsableDependents(t *schema.Table) []schema.Object {
 	return slices.DeleteFunc(slices.Clone(t.Dependents), func(o schema.Object) bool { return unusable[o.Name] })
 }
 
-// undoLog has the old values of [Restoration.Updated] for each row that a step has written, by its id. They
-// are nil for a new row.
-type undoLog map[int64][]any
+// undoLog has the old values of [Restoration.Updated] for each row that a step has written.
+type undoLog struct {
+	file *spill.File
+	rows map[int64]extent // by id; empty for a new row
+}
+
+type extent struct{ at, size int64 }
+
+// read returns the old values of a row, or nil if the step has not updated it.
+func (u undoLog) read(id int64) []any {
+	e := u.rows[id]
+	if e.size == 0 {
+		return nil
+	}
+
+	packed := make([]byte, e.size)
+	pgsql.Must(u.file.ReadAt(packed, e.at))
+	return unpack(packed)
+}
 
 var restorations = map[string]Function{
 	// step_inserted(id) reports whether the running step has inserted a row.
 	"step_inserted": {"int8 -> bool", Volatile, func(c Connection, a builtin.Args) any {
-		old, isWritten := c.Report().undo[types.Int(a[0])]
-		return isWritten && old == nil
+		old, isWritten := c.Report().undo.rows[types.Int(a[0])]
+		return isWritten && old.size == 0
 	}},
 	// step_old_value(id, number, present value) returns a value as it was before the running step.
 	"step_old_value": {"int8 int8 any => any", Volatile, func(c Connection, a builtin.Args) any {
-		if old := c.Report().undo[types.Int(a[0])]; old != nil {
+		if old := c.Report().undo.read(types.Int(a[0])); old != nil {
 			return old[types.Int(a[1])]
 		}
 		return a[2]
@@ -79,7 +99,7 @@ var restorations = map[string]Function{
 
 // beginRestoring starts the undo log of the current step. A function of that step may run steps of its own.
 func (x *execution) beginRestoring() (end func()) {
-	x.undo = undoLog{}
+	x.undo = undoLog{x.TemporaryFile(), map[int64]extent{}}
 	x.earlier = nil
 	if h := x.before[x.current.Table]; h != nil {
 		x.earlier = &history{changed: maps.Clone(h.changed), old: h.old}
@@ -88,18 +108,21 @@ func (x *execution) beginRestoring() (end func()) {
 	report := x.Report()
 	outer := report.undo
 	report.undo = x.undo
-	return func() { report.undo = outer }
+	return func() {
+		x.undo.file.Truncate(0)
+		report.undo = outer
+	}
 }
 
 func (s *Step) restores(table string) bool { return s.Restores != nil && s.Restores.Table == table }
 
 // logUndo records the first change of a row. old is nil for a new one.
 func (x *execution) logUndo(id int64, old []any) error {
-	if _, isLogged := x.undo[id]; isLogged {
+	if _, isLogged := x.undo.rows[id]; isLogged {
 		return nil
 	}
 	if old == nil {
-		x.undo[id] = nil
+		x.undo.rows[id] = extent{}
 		return nil
 	}
 
@@ -107,6 +130,17 @@ func (x *execution) logUndo(id int64, old []any) error {
 	for i, position := range x.current.Restores.Updated {
 		values[i] = old[position]
 	}
-	x.undo[id] = values
-	return x.carry(&rowList{}, values)
+
+	packed, err := cbor.Marshal(values)
+	if err != nil {
+		return err
+	}
+
+	at := x.undo.file.Size()
+	if _, err := x.undo.file.Write(packed); err != nil {
+		return &pgsql.Error{State: "53100", Hint: "change fewer rows at a time",
+			Message: "the old values of the changed rows exceed your share of the node's free disk space"}
+	}
+	x.undo.rows[id] = extent{at, int64(len(packed))}
+	return x.carry(&rowList{}, []any{int64(0)}) // limits the entries in memory
 }

@@ -15,6 +15,7 @@ import (
 	"maps"
 
 	"trivet/internal/pgsql/pgsetting"
+	"trivet/internal/storage/spill"
 	"trivet/pgsql/builtin"
 )
 
@@ -84,6 +85,8 @@ type Connection interface {
 	Lock(key string, wait bool) (bool, error)
 	// RequireBlock makes the calling statement fail with [StateNeedsBlock] under [Context.Autocommit].
 	RequireBlock() error
+	// TemporaryFile returns an empty file for a [Writing] function, which must truncate it to 0.
+	TemporaryFile() *spill.File
 	// Combine makes the statements that run starts act as one. Foreign keys are checked after the
 	// last, and the calling statement reports the number of changed rows that run returns.
 	Combine(o Observer, run func() (changed int64, err error)) error

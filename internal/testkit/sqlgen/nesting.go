@@ -31,6 +31,7 @@ var nestings = map[string][]string{
 		"SELECT g, json_agg(id) FROM (SELECT * FROM {source} s ORDER BY g, {keys}) d GROUP BY g ORDER BY g",
 		"SELECT ARRAY(SELECT id FROM {source} s WHERE g = t.id) FROM team t ORDER BY t.id",
 		"SELECT (SELECT array_agg(id) FROM {source} s WHERE g = t.id) FROM team t ORDER BY t.id",
+		"SELECT (SELECT jsonb_agg(s) FROM {source} s WHERE g = t.id) FROM team t ORDER BY t.id",
 		"SELECT (SELECT id FROM {source} s WHERE g = t.id LIMIT 1) FROM team t ORDER BY t.id",
 		"SELECT t.id, l.id FROM team t, LATERAL (SELECT id FROM {source} s WHERE g = t.id {limit}) l ORDER BY 1, 2",
 		"SELECT id FROM item WHERE id IN (SELECT id FROM {source} s {where} {limit}) ORDER BY id",

@@ -1,0 +1,176 @@
+package bind
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+)
+
+// A statement translates the source of each of its views again, and uses that translation wherever it differs
+// from the stored SQL. So corrections reach the views of earlier releases without a change of the schema.
+
+// view is a view that has been bound.
+type view struct {
+	columns []column
+	keys    []column // the hidden sort keys that follow the columns in sql
+	sql     string   // the translation that replaces its name; empty if the stored SQL serves
+
+	hasEffects, isVolatile, needsFence, oneRow bool
+	isPinned                                   bool // see [binder.expectStored]
+}
+
+// KeepsStoredSQL reports whether corrections do not reach a view of a postgresql database, because its source
+// has had another meaning since it was stored. It fails through [pgsql.Abort].
+func KeepsStoredSQL(env Env, t *schema.Table) bool {
+	b := newBinder(&syntax.Tree{}, env)
+	b.stored = true
+	b.defining = true
+	return b.bindView(t, b.accesses).isPinned
+}
+
+// viewColumns binds and caches a view of a postgresql database, and returns its columns.
+func (b *binder) viewColumns(t *schema.Table) []column {
+	snapshots := b.accesses.snapshots
+	v := b.bindView(t, b.accesses)
+	if !v.hasEffects && b.accesses.copies() { // the statement copies the view, and not its tables
+		b.accesses.snapshots = snapshots
+		v = b.bindView(t, &accesses{})
+	}
+
+	b.views[t] = v
+	return v.columns
+}
+
+func (b *binder) bindView(t *schema.Table, a *accesses) view {
+	return nested(b, t.Source, func(inner *binder) view {
+		inner.stored = true
+		inner.storedSQL = t.SQL
+		inner.effects.inlined = b.tracksEffects()
+		inner.accesses = a
+		inner.Variable = nil
+
+		q := inner.tree.Root.(*syntax.Query)
+		results := inner.query(q, destination{source: true})
+		v := view{hasEffects: inner.plan.HasEffects, isVolatile: inner.isVolatile(q), needsFence: inner.unfenced == q,
+			oneRow: inner.hasOneRow(q), isPinned: inner.isPinned}
+
+		sql := inner.Text(q)
+		if v.hasEffects || inner.usesPath || !v.isPinned && !strings.HasSuffix(t.SQL, ") AS "+sql) {
+			v.sql = asSubquery(sql, results)
+		} else if slices.ContainsFunc(results, isHiddenColumn) {
+			unmarkKeys(results)
+		}
+
+		v.describe(t, results)
+		b.usesPath = b.usesPath || inner.usesPath
+		return v
+	})
+}
+
+// describe sets the columns and keys of a view from the results of its query.
+func (v *view) describe(t *schema.Table, results []column) {
+	for i, c := range results {
+		if c.hidden {
+			v.keys = append(v.keys, c)
+			continue
+		}
+
+		v.columns = append(v.columns, column{pushdown: c.pushdown, sortPlace: c.sortPlace, direction: c.direction,
+			value: value{Type: c.Type, name: cmp.Or(c.name, unnamedColumn), enum: c.enum, elementEnum: c.elementEnum,
+				numericAffinity: c.numericAffinity, base: originOf(t, i)}})
+	}
+}
+
+// asSubquery returns the translation of a view with the names of its columns, and with other names for its
+// CTEs than a statement's, which [binder.link] looks for.
+func asSubquery(sql string, columns []column) string {
+	var renamed strings.Builder
+	end := 0
+	for t := range syntax.Scan(sql) {
+		if strings.HasPrefix(t.Text, `"pg_with`) {
+			renamed.WriteString(sql[end:t.Pos] + `"view_`)
+			end = t.Pos + 1
+		}
+	}
+	sql = renamed.String() + sql[end:]
+
+	names := columnNames(columns)
+	if i := slices.Index(names, ""); i >= 0 {
+		names[i] = unnamedColumn
+		return "(WITH pg_view(" + syntax.Identifiers(names) + ") AS (" + sql + ") SELECT * FROM pg_view)"
+	}
+	return "(" + sql + ")"
+}
+
+// readView replaces the name of a view in FROM by its new translation, if it has one.
+func (b *binder) readView(s *syntax.Source, r *relation) {
+	v := b.views[r.table]
+	r.oneRow = v.oneRow
+	if !b.tracksEffects() || b.plan.System && !v.hasEffects {
+		return
+	}
+
+	mark := ""
+	if v.isVolatile {
+		mark = b.noteVolatile(s.Table, v.hasEffects)
+		b.wasTyped = true
+	}
+	if v.sql == "" {
+		return
+	}
+
+	r.columns = slices.Concat(r.columns, v.keys)
+	b.Replace(s.Table, mark+v.sql)
+	if s.Alias == nil {
+		b.Wrap("", s.Table, " AS "+syntax.QuoteName(r.name))
+	}
+
+	b.wasTyped = true
+	if b.plan.System {
+		b.refuseEffect(s.Table, "in a view that is joined with the system catalogues")
+	}
+}
+
+// expectStored pins the view that is being bound to its stored SQL, unless that has a part of the new
+// translation. The view then has its creator as current_user, or calls another function of the same name.
+func (b *binder) expectStored(sql string) {
+	b.spend(len(b.storedSQL) / 64)
+	b.isPinned = b.isPinned || b.storedSQL != "" && !strings.Contains(b.storedSQL, sql)
+}
+
+// maxZoneOffset limits the distance of any time zone from UTC.
+const maxZoneOffset = 15 * time.Hour
+
+// timeAsStored returns the value that a view's written timestamptz had in the time zone of its creator. parsed is
+// its value in the session's zone.
+func (b *binder) timeAsStored(written string, parsed any) any {
+	if b.storedSQL == "" {
+		return parsed
+	}
+
+	b.spend(len(b.storedSQL))
+	inUTC, _ := timestamptz.Moment(written) // the zero time is near no other
+	var near []string
+	var stored strings.Builder // without the comment that has the source
+	for t := range syntax.Scan(b.storedSQL) {
+		if t.Kind != syntax.String {
+			continue
+		}
+
+		stored.WriteString(t.Text)
+		at, isTime := timestamptz.Moment(t.Value())
+		if isTime && len(t.Value()) >= len(time.DateTime) && at.Sub(inUTC).Abs() < maxZoneOffset {
+			near = append(near, t.Value())
+		}
+	}
+
+	if near = slices.Compact(near); len(near) == 1 {
+		return near[0]
+	}
+	b.isPinned = b.isPinned || !strings.Contains(stored.String(), literal(parsed))
+	return parsed
+}
