@@ -31,6 +31,7 @@ func (d *checkup) localChecks() []feature.Check {
 		{Topic: health.Site, Slow: true, Run: d.sites},
 		{Topic: health.DMARC, Slow: true, Run: d.dmarc},
 		{Topic: health.Automation, Slow: true, Run: d.scripts},
+		{Topic: health.Setup, Slow: true, Run: d.definitions},
 		{Topic: health.Setup, Slow: true, Scope: feature.Machine, Run: d.owners},
 	}
 	for _, run := range []question{d.phones, d.archives, d.erasures, d.removals, d.oauth, d.pop3, d.manageSieve, d.jmap} {

@@ -8,6 +8,7 @@ import (
 
 	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/pgddl"
 	"trivet/internal/pgsql/plpgsql"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
@@ -95,6 +96,15 @@ func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) 
 		for _, g := range routine.Triggers(table) {
 			d.fails("trigger "+g.Name+" on "+o.Name, c.Beside(o.Name).Trigger(table, g))
 		}
+	}
+
+	for _, r := range pgsql.Must(pgddl.Outdated(c.Env)) {
+		remedy := "once all nodes are upgraded, run: " + r.SQL
+		if r.SQL == "" {
+			remedy = "rewrite the definition: " + r.Reason
+		}
+		d.lines = append(d.lines, fmt.Sprintf("database %s: %s keeps the results of an earlier release, which may be wrong; %s",
+			d.name, r.Object, remedy))
 	}
 }
 

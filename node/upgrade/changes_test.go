@@ -2,10 +2,14 @@ package upgrade
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
+	"trivet/internal/pgsql/correction"
+	"trivet/pgsql"
 	"trivet/pgwire"
+	"trivet/storage"
 	"trivet/storage/storagetest"
 )
 
@@ -77,5 +81,65 @@ func TestTrialNamesWhatWouldFail(t *testing.T) {
 	}
 	if after := f.Tables(); after != before {
 		t.Errorf("checksum after the trial = %s, want %s", after, before)
+	}
+}
+
+// earlierDefinitions keep wrong results below the level of corrections. The views are as 0.3.0 has stored them.
+var earlierDefinitions = []string{
+	`CREATE DOMAIN recent AS date CHECK (VALUE::text >= '2025')`,
+	`CREATE TABLE t (owner text CHECK (owner !~ '\mber'), day date CHECK (day > '2000-01-01'),
+		late bool GENERATED ALWAYS AS (day::text >= '2025') STORED, seen recent)`,
+	`CREATE INDEX ON t (lower(owner))`,
+	"CREATE UNIQUE INDEX ON t (owner) WHERE day::text\n>= '2025'",
+	`INSERT INTO t VALUES ('boss', '2024-12-31')`,
+	`SET trivet.untranslated = on`,
+	`CREATE VIEW mine /*pg:{"Source":"SELECT day FROM t WHERE owner = current_user"}*/ (day) AS SELECT day FROM t WHERE owner = 'boss'`,
+	`CREATE VIEW new /*pg:{"Source":"SELECT day FROM t WHERE day::text >= '2025'"}*/ (day) AS SELECT day FROM t WHERE day >= '2025'`,
+	`SET trivet.untranslated = off`,
+}
+
+func TestTrialPrintsTheStatementsThatRenewDefinitions(t *testing.T) {
+	f, ctx := storagetest.NewFixture(t), t.Context()
+	f.SetLevel(correction.Level - 1)
+	translator := pgwire.New(pgwire.Config{Databases: f.Store})
+	defer translator.Shutdown(context.Background())
+	f.SetSQLTranslator(translator.Translate)
+
+	ann := f.AddAccount("ann@example.org")
+	f.Must(storagetest.ErrorOf(f.CreateDatabaseIn(ctx, "postgresql", "office", ann.Address, 0)))
+	session := pgsql.Must(f.OpenSQL(ctx, storage.SQLUser{AccountID: ann.ID}, "office", storage.ConsistencyLocal))
+	defer session.Close()
+
+	run := func(script string) string {
+		var rows storage.SQLRows
+		for sql := range strings.SplitSeq(script, "; ") {
+			if _, _, err := session.Run(ctx, storage.SQLStatement{SQL: sql}, &rows); err != nil {
+				t.Fatalf("%s: %v", sql, err)
+			}
+		}
+		return fmt.Sprint(rows.Data)
+	}
+	const counts = "SELECT (SELECT count(*) FROM new), (SELECT count(*) FROM mine), count(*) FROM t WHERE late"
+
+	run(strings.Join(earlierDefinitions, "; "))
+	f.SetLevel(correction.Level)
+	if got := run("ALTER TABLE t ADD more int; " + counts); got != "[[0 1 1]]" {
+		t.Errorf("after the upgrade: got %s, want only the first count corrected to 0", got)
+	}
+
+	lines := pgsql.Must(tryStored(ctx, f.Store))
+	if len(lines) != 5 {
+		t.Fatalf("got %q, want two checks, a column, an index and a view", lines)
+	}
+	for _, line := range lines {
+		_, renewal, _ := strings.Cut(line, "run: ")
+		run(renewal)
+	}
+
+	if got := run("INSERT INTO t VALUES ('boss', '2024-01-01'), ('über', NULL); " + counts); got != "[[0 0 0]]" {
+		t.Errorf("after the renewal: got %s, want no rows", got)
+	}
+	if left := pgsql.Must(tryStored(ctx, f.Store)); left != nil {
+		t.Errorf("after the renewal: got %q, want no lines", left)
 	}
 }
