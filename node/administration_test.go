@@ -83,6 +83,11 @@ var onlyCommands = map[string]string{
 
 	"policy.remove": "an empty value in the text of the settings",
 
+	"mask.add":         "the page of masked addresses, in each user's settings",
+	"mask.list":        "the same",
+	"mask.show":        "the same",
+	"mask.set":         "the same",
+	"mask.remove":      "the same",
 	"assistant.add":    "the page of assistants, in each user's settings",
 	"assistant.list":   "the same",
 	"assistant.show":   "the same",

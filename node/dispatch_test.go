@@ -42,12 +42,12 @@ var withoutCase = map[string]string{
 		certificate.obtain database.convert database.retry erasure.scrub fetch.run move.begin schedule.run spam.digest
 		spam.learn spam.teach sso.confirm sso.relink sso.sync tier.claim tier.repair webhook.test`,
 	"it adds or removes the one object that its request names": `account.add assistant.remove certificate.remove
-		cluster.invite dkim.remove dkim.rotate domain.add factor.remove fetch.add fetch.remove oauth.device.revoke
+		cluster.invite dkim.remove dkim.rotate domain.add factor.remove fetch.add fetch.remove mask.add oauth.device.revoke
 		password.add password.remove secondary.add secondary.remove session.end spam.correction.remove spam.forget
 		spam.reputation.forget sso.remove sso.unlink`,
 	"it acts on the messages or events that its request names": `queue.change spam.drop spam.held.release
 		spam.held.remove spam.release webhook.resend webhook.skip`,
-	"its request replaces one whole value, so the later change rightly wins": `account.password assistant.off assistant.on
+	"its request replaces one whole value, so the later change rightly wins": `account.invite account.password assistant.off assistant.on
 		backup.drills calendar.revert certificate.import cluster.prefer database.feed database.outbox dkim.activate
 		level.set site.attach site.level site.promote site.rollback sso.oauth.off sso.oauth.on`,
 	"it is a step of a restore, which brings back old values on purpose": `backup.restore backup.settings level.restore
@@ -56,7 +56,7 @@ var withoutCase = map[string]string{
 		contact.set contact.share domain.remove domain.rename domain.restore`,
 	"it needs a DNS provider": `cluster.failover.dns domain.provider.remove domain.provider.set domain.publish`,
 	"it is repeated like the cases, but needs an outside service or a generated ID": `account.entry.remove
-		fetch.client.remove fetch.client.set fetch.set sso.ldap sso.oidc sso.rotate`,
+		fetch.client.remove fetch.client.set fetch.set mask.remove mask.set sso.ldap sso.oidc sso.rotate`,
 }
 
 // A changeStep is a line of testdata/changes.txt.

@@ -16,9 +16,12 @@ import (
 	"trivet/internal/feature/gate"
 	gatepart "trivet/internal/feature/gate/part"
 	heldpart "trivet/internal/feature/heldmail/part"
+	invitationpart "trivet/internal/feature/invitation/part"
 	levelpart "trivet/internal/feature/level/part"
+	maskpart "trivet/internal/feature/mask/part"
 	policypart "trivet/internal/feature/policy/part"
 	reachpart "trivet/internal/feature/reach/part"
+	sendmailpart "trivet/internal/feature/sendmail/part"
 	mailpart "trivet/internal/mail/part"
 	sievepart "trivet/internal/mail/sieve/part"
 	"trivet/node/internal/steering"
@@ -46,6 +49,9 @@ func (n *Node) declareFeatures() []feature.Part {
 		assistantpart.Feature(n.Replica, n.sso, n.mail, n.connections),
 		n.directory.Feature().WithPages(n.mountSetup),
 		n.accountsFeature(),
+		invitationpart.Feature(n.Replica, n.directory.Invitations),
+		maskpart.Feature(n.Replica),
+		sendmailpart.Feature(n.Replica, n.submitter),
 		n.reach().Feature(),
 		n.notifier.Feature(),
 		n.spam.Feature().WithPages(n.mountLinks),

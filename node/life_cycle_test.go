@@ -61,6 +61,8 @@ var fates = map[string]struct{ lock, restore string }{
 	"forward":          {"listed", "listed"},
 	"imap-url":         {"revoked", "dropped"},
 	"inbox":            {"listed", "listed"},
+	"invitation":       {"revoked", "listed"},
+	"masked-address":   {"kept", "restored"},
 	"mail-metadata":    {"kept", "listed"},
 	"oauth-device":     {"revoked", "listed"},
 	"outbox":           {"listed", "listed"},
@@ -160,6 +162,7 @@ func (l *lifeCycle) addLogins() {
 		s.SetDevice(ctx, storage.Device{Network: netip.MustParsePrefix("127.0.1.1/32"), Account: annAddress}),
 		s.SetDomainAdministrator(ctx, "example.org", annAddress, false),
 		s.Archive.SetAuditor(ctx, "example.org", annAddress, false),
+		storagetest.ErrorOf(s.PasswordLinks.Invite(ctx, annAddress, "", time.Now().Add(time.Hour))),
 		s.Identities.SetLink(ctx, storage.IdentityLink{Address: annAddress, Kind: "oidc", Subject: "1"}),
 		s.Identities.SetOpenClient(ctx, true),
 	)
@@ -178,6 +181,7 @@ func (l *lifeCycle) addMailSettings(bob storage.Account) {
 	inbox, err := s.Mailbox(ctx, id, "INBOX")
 	l.must(err,
 		s.SetQuota(ctx, annAddress, 1<<30, 0),
+		storagetest.ErrorOf(s.Masks.Add(ctx, l.ann, "shoes", 1)),
 		s.SetForward(ctx, storage.Forward{Address: annAddress, Targets: []string{bob.Address}}),
 		s.SetVacation(ctx, storage.Vacation{Address: annAddress, Text: "Away"}),
 		s.SetRules(ctx, id, []rule.Rule{{Name: "large", If: rule.Condition{Test: rule.Over, Size: 1},
@@ -492,6 +496,11 @@ var loginBound = []string{"application-mail", "delegate", "device", "outbox"}
 func TestEveryFeatureAtDeparture(t *testing.T) {
 	l := newLifeCycle(t)
 	successor := l.addAccount("heir@example.org")
+	l.do("database.create", `"name":"own","owner":"ann@"`)
+	l.do("group.add", `"address":"desk@","owner":"admin@","senders":"members","members":["ann@"]`)
+	catalogue, err := l.node.Store.Sites.Catalogue(t.Context())
+	l.must(err, l.node.Store.Sites.Grant(t.Context(), catalogue.Sites[0].ID, annAddress, storage.SiteOwner))
+
 	result := l.do("account.offboard", `"address":"ann@","successor":"heir@","no_forward":true,"no_access":true`).(accountpart.Offboarded)
 	for _, d := range slices.Concat(result.Effects, result.Fed) {
 		if strings.Contains(d.String(), "lock.kind") {

@@ -16,6 +16,7 @@ import (
 	"trivet/internal/feature"
 	"trivet/internal/feature/encryption"
 	"trivet/internal/feature/founding"
+	"trivet/internal/feature/invitation"
 	"trivet/internal/mail"
 	"trivet/internal/protocol/jmap/jmappush"
 	"trivet/internal/protocol/mailconn"
@@ -268,6 +269,7 @@ func (n *Node) makeParts() {
 	n.zones.ForbiddenHosts = n.outbound.ForbiddenHosts
 	n.calendars = calendars.New(r, calendars.Config{Journal: n.journal,
 		Submission: n.submission.Load, Remind: n.remind, Translate: n.translate})
+	n.directory.Invitations = &invitation.Service{Store: r.Store, Now: r.Now, PageURL: r.PageURL, Actor: journal.Actor, Mail: n.outbound.QueueText}
 	n.directory.Calendars = n.calendars.Service
 	n.reports = reports.New(r, n.outbound)
 	n.spam = antispam.New(r, n.cluster, n.metrics)

@@ -9,6 +9,7 @@ import (
 	correctionstate "trivet/internal/feature/correction/state"
 	fetchstate "trivet/internal/feature/fetch/state"
 	gatestate "trivet/internal/feature/gate/state"
+	invitationstate "trivet/internal/feature/invitation/state"
 	"trivet/internal/feature/level"
 	schedulestate "trivet/internal/feature/querymail/state"
 	sqlmailstate "trivet/internal/feature/sqlmail/state"
@@ -135,6 +136,9 @@ type Store struct {
 	Levels *level.Store
 	// Assistants holds the calls of assistants. It is for Trivet's own packages too.
 	Assistants *assistantstate.Store
+	// PasswordLinks holds invitations, and Masks masked addresses. They are for Trivet's own packages too.
+	PasswordLinks *invitationstate.Store
+	Masks         directory.Masks
 	// MayExpire reports whether data may be deleted because of its age.
 	MayExpire func() bool
 }
@@ -199,6 +203,8 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.Corrections = correctionstate.New(e)
 	s.Levels = level.New(e)
 	s.Assistants = assistantstate.New(e)
+	s.PasswordLinks = invitationstate.New(e)
+	s.Masks = directory.NewMasks(s.directoryStore)
 	s.Revocations = directory.NewRevocations(e, sql.CatalogueChanged, site.Changed) // stays last
 	return s
 }

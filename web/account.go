@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"trivet/auth"
-	"trivet/internal/auth/weak"
+	"trivet/internal/auth/choose"
 	"trivet/internal/base/sidebar"
 	"trivet/storage"
 )
@@ -90,12 +90,9 @@ func (s *Shell) changePassword(w http.ResponseWriter, r *http.Request, v *Visit)
 		return err
 	}
 
-	verifier, err := auth.NewVerifierLike(next, credentials.Verifier) // keeps app passwords working with SCRAM
-	if err != nil {
-		return refuse(http.StatusBadRequest, passwordProblem(err))
-	}
-	if weak.Password(next, v.Account.Address) {
-		return refuse(http.StatusBadRequest, "account.password-weak")
+	verifier, problem := choose.Password(next, credentials)
+	if problem != "" {
+		return refuse(http.StatusBadRequest, problem)
 	}
 	if err := s.store.SetPassword(r.Context(), v.Account.Address, verifier); err != nil {
 		return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"html/template"
 	"net/http"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/auth/choose"
 	"trivet/internal/auth/weak"
 	"trivet/internal/base/dnspurpose"
 	"trivet/internal/base/textutil"
@@ -196,7 +196,7 @@ func (w *wizard) redeemToken(rw http.ResponseWriter, r *http.Request, v *Visit) 
 	var verifier storage.Verifier
 	if password != "" {
 		if verifier, err = auth.NewVerifier(password); err != nil {
-			return refuse(passwordProblem(err))
+			return refuse(choose.Problem(err))
 		}
 		if weak.Password(password, account.Address) {
 			return refuse("account.password-weak")
@@ -225,14 +225,6 @@ func (w *wizard) redeemToken(rw http.ResponseWriter, r *http.Request, v *Visit) 
 		Address:   account.Address,
 		Admin:     account.Admin,
 	}, "/setup")
-}
-
-// passwordProblem returns the catalogue key that explains why a new password was rejected.
-func passwordProblem(err error) string {
-	if errors.Is(err, auth.ErrPasswordEmpty) || errors.Is(err, auth.ErrPasswordTooLong) {
-		return "account.password-length"
-	}
-	return "account.password-characters"
 }
 
 // setupPage holds the data of one step of the wizard.

@@ -28,6 +28,7 @@ import (
 	"trivet/node/zone"
 	"trivet/spam/sender"
 	"trivet/storage"
+	"trivet/storage/directory"
 )
 
 // A property is a flag of an 'add' command. It must also be in four places: a flag of 'set', a key that
@@ -59,6 +60,7 @@ var creatables = map[string]creatable{
 	"account": {storage.Account{}, "admin/templates/account.html", "settingsAccount",
 		map[string]string{"quota": "quota_bytes", "quota-messages": "messages"},
 		map[string]string{"password-stdin show": isSecret, "password-stdin file": isSecret,
+			"invite *": isOption, "invite-to *": isOption,
 			"service set": "it decides whether mailboxes exist", "service page": "the same"}},
 	"account app-password": {storage.AppPassword{}, "admin/templates/account.html", "", nil,
 		map[string]string{"* set": isIssued, "* file": hasSecret, "password-stdin show": isSecret}},
@@ -84,6 +86,7 @@ var creatables = map[string]creatable{
 	"forward": {storage.Forward{}, "admin/templates/account.html", "settingsForward", nil, nil},
 	"gateway": {outbound.Gateway{}, "admin/templates/relay.html", "", nil, map[string]string{"* set": addsAgain, "* file": outOfScope}},
 	"group":   {storage.Group{}, "admin/templates/group.html", "settingsGroup", map[string]string{"allow": "listed"}, nil},
+	"mask":    {directory.Mask{}, "../internal/feature/mask/part/templates/*", "", nil, map[string]string{"* file": isUsers}},
 	"route": {storage.QueueRoute{}, "admin/templates/routes.html", "", map[string]string{"share": "of", "implicit-tls": "tls"},
 		map[string]string{"* file": hasSecret, "password-stdin show": isSecret, "oauth show": isSecret, "check show": isOption}},
 	"schedule": {automation.Schedule{}, "automation/templates/schedules.html", "", map[string]string{"paused": "do"},

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -28,8 +29,11 @@ import (
 	encryptioncmd "trivet/internal/feature/encryption/cmd"
 	gatecmd "trivet/internal/feature/gate/cmd"
 	levelcmd "trivet/internal/feature/level/cmd"
+	maskcmd "trivet/internal/feature/mask/cmd"
 	policycmd "trivet/internal/feature/policy/cmd"
 	reachcmd "trivet/internal/feature/reach/cmd"
+	"trivet/internal/feature/sendmail"
+	sendmailcmd "trivet/internal/feature/sendmail/cmd"
 	"trivet/node/datadir"
 )
 
@@ -62,6 +66,9 @@ func run(ctx context.Context, release func(), args []string, s cli.Streams) int 
 	if err != nil {
 		fmt.Fprintf(s.Err, "trivet: %v\n", err)
 		explainArguments(s.Err, cmd)
+	}
+	if result, ok := errors.AsType[sendmail.Result](err); ok {
+		return result.Status
 	}
 	return cli.ExitStatus(err)
 }
@@ -124,12 +131,13 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 				mailboxCommands{c}.imapCommand(),
 				mailboxCommands{c}.importCommand(),
 				fetchcmd.Command(c),
+				maskcmd.Command(c),
 				dbmailcmd.Suppression(c),
 				sievecmd.Command(c),
 				mailboxCommands{c}.exportCommand(),
 			},
 		)},
-		{"Mail flow", slices.Concat(flowcmd.Commands(c), spamcmd.Commands(c), []*cobra.Command{reachcmd.Command(c)})},
+		{"Mail flow", slices.Concat(flowcmd.Commands(c), spamcmd.Commands(c), []*cobra.Command{reachcmd.Command(c), sendmailcmd.Command(c)})},
 		{"Databases", []*cobra.Command{
 			databaseCommands{c}.sqlCommand(),
 			databaseCommands{c}.databaseCommand(),

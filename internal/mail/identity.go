@@ -30,11 +30,15 @@ type Identity struct {
 	Signature, DefaultSignature string
 	Logo                        string // HTML below the signature, which the caller has sanitized
 	OwnLogo                     bool   // false: Logo is inherited from the first identity
+	Masked                      bool   // the identity inherits no name, signature or logo
 	IdentityOptions
 }
 
 // From returns the value of the From field.
 func (i Identity) From() netmail.Address {
+	if i.Masked {
+		return netmail.Address{Name: i.Name, Address: i.Address}
+	}
 	return netmail.Address{Name: cmp.Or(i.Name, i.Account.Name), Address: i.Address}
 }
 
@@ -99,7 +103,13 @@ func (u *User) Identities(ctx context.Context) (Identities, error) {
 	}
 	for n, i := range all {
 		all[n].Name, all[n].Signature = prefs[prefName+i.Address], prefs[signatureKey(a, i.Address)]
-		all[n].DefaultSignature = prefs[prefSignature]
+		to, err := u.store.Resolve(ctx, i.Address)
+		if err != nil {
+			return nil, err
+		}
+		if all[n].Masked = to.Route.Masked(); !all[n].Masked {
+			all[n].DefaultSignature = prefs[prefSignature]
+		}
 	}
 	all[0].Name = a.Name
 	return all, u.service.addLogos(ctx, a, all)
@@ -144,7 +154,7 @@ func (s *Service) addLogos(ctx context.Context, a storage.Account, all Identitie
 			return err
 		}
 		all[n].Logo, all[n].OwnLogo = logo.HTML, logo.HTML != ""
-		if logo.HTML == "" && i.Signature == "" {
+		if logo.HTML == "" && i.Signature == "" && !i.Masked {
 			all[n].Logo = all[0].Logo
 		}
 	}

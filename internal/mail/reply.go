@@ -26,6 +26,7 @@ type participant struct {
 	message.Address
 	identity *Identity // to which it leads, if the user may send as the address
 	self     bool      // it reaches nobody else
+	closed   bool      // it is a masked address that is off or removed
 }
 
 func isSelf(p participant) bool { return p.self }
@@ -72,7 +73,7 @@ func isOutgoing(from, replyTo, to, cc []participant) bool {
 	if slices.ContainsFunc(replyTo, func(p participant) bool { return !mayUse(p) }) { // as from a contact form
 		return false
 	}
-	return slices.ContainsFunc(from, isSelf) ||
+	return slices.ContainsFunc(from, func(p participant) bool { return p.self || p.closed }) ||
 		slices.ContainsFunc(from, mayUse) && !slices.ContainsFunc(to, mayUse) && !slices.ContainsFunc(cc, isSelf)
 }
 
@@ -85,13 +86,20 @@ func identityAmong(fallback Identity, lists ...[]participant) Identity {
 			}
 		}
 	}
+
+	// A reply from a closed masked address is refused, so its user must choose to give the account away.
+	for _, p := range slices.Concat(lists...) {
+		if p.closed {
+			return Identity{Address: p.Addr(), Account: fallback.Account, Masked: true}
+		}
+	}
 	return fallback
 }
 
 // others returns the addresses that reach somebody else and are not listed yet, and lists them.
 func others(list []participant, listed map[string]bool) (all []message.Address) {
 	for _, p := range list {
-		if key := strings.ToLower(p.Addr()); !p.self && !listed[key] {
+		if key := strings.ToLower(p.Addr()); !p.self && !p.closed && !listed[key] {
 			listed[key] = true
 			all = append(all, p.Address)
 		}
@@ -127,10 +135,10 @@ func (all Identities) participant(a message.Address, to storage.Recipient) parti
 	for _, step := range to.Route {
 		if i, found := all.Find(step.Address); found && slices.Contains(to.Owners, i.Account.ID) {
 			i.Address = to.Route[0].Address // also with a +detail, or that of a catch-all
-			return participant{a, &i, sendas.IsPersonal(to, i.Account.ID)}
+			return participant{Address: a, identity: &i, self: sendas.IsPersonal(to, i.Account.ID)}
 		}
 	}
-	return participant{Address: a}
+	return participant{Address: a, closed: to.Route.Masked() && !to.Known()}
 }
 
 // IdentityFor returns the identity of an address. One that is not listed, as with a +detail, has the name

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"trivet/node/notify"
-	"trivet/storage/engine"
 	"trivet/web"
 )
 
@@ -39,8 +38,7 @@ func (m *Monitor) administrators(ctx context.Context, s settings) []string {
 		return nil
 	}
 
-	addresses, err := engine.List(ctx, m.Store.Core.(*engine.Engine),
-		"SELECT address FROM account WHERE admin AND NOT disabled ORDER BY address", engine.FirstText)
+	addresses, err := m.Store.People.Administrators(ctx)
 	if err != nil && ctx.Err() == nil {
 		m.Log.Warn("cannot find the administrators, who get the alerts", "error", err)
 	}

@@ -42,6 +42,8 @@ type Settings struct {
 	Housekeeping    Duration
 	EmptyTrashAfter Duration
 	QuotaNotice     Toggle
+	MaskedAddresses Number
+	SendmailOutside Text
 	ScrubHours      Hours
 	Heartbeat       Duration
 	DiskTimeout     Duration
@@ -134,6 +136,7 @@ func Default() Settings {
 		PackSize:        storage.DefaultPackBytes,
 		Housekeeping:    Duration(defaultHousekeeping),
 		QuotaNotice:     true,
+		SendmailOutside: "none",
 		ScrubHours:      Hours{From: 3, To: 5},
 		Heartbeat:       Duration(raft.DefaultHeartbeat),
 		DiskTimeout:     Duration(raft.DefaultDiskTimeout),
@@ -229,6 +232,10 @@ func (s *Settings) Keys() []Key {
 			policy(&s.EmptyTrashAfter, &s.policyGiven.trash)},
 		{"quota-notice", "mail users whose mailbox is nine tenths full: on or off",
 			policy(&s.QuotaNotice, &s.policyGiven.quotaNotice)},
+		{"masked-addresses", "how many masked addresses each user may have; 0: none can be made",
+			policy(&s.MaskedAddresses, &s.policyGiven.masks)},
+		{"sendmail-outside", "Unix users who may write to other mail systems with sendmail, separated by commas, or none",
+			policy(&s.SendmailOutside, &s.policyGiven.sendmail)},
 		{"scrub-hours", "local hours in which the node may rewrite its files after an erasure",
 			&s.ScrubHours},
 		{"heartbeat", "how long a node waits for its leader before it stands for election, " +

@@ -62,7 +62,7 @@ func (d *Directory) setQuota(ctx context.Context, in QuotaChange) (storage.Accou
 // accountOperations returns the operations on accounts and their passwords.
 func (d *Directory) accountOperations() map[string]control.Operation {
 	return map[string]control.Operation{
-		"account.add":      control.Op(d.Store.CreateAccount),
+		"account.add":      control.Op(d.addAccount),
 		"account.password": control.Op(d.setPassword),
 		"account.limit":    control.Op(d.limitAccount),
 		"account.limit.show": control.Op(func(

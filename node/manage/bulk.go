@@ -11,6 +11,7 @@ import (
 	"trivet/auth"
 	"trivet/internal/auth/weak"
 	accountpart "trivet/internal/feature/account/part"
+	"trivet/internal/feature/invitation"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -31,6 +32,8 @@ type (
 		removePassword      bool   // likewise
 		firstName, lastName string // from the CSV file
 		partialName         bool   // Name lacks one of the two
+		invite              bool   // a new account gets a link in place of a password
+		inviteTo            string // where that is mailed
 
 		line    int   // line in the CSV file; 0: not from a file
 		hidden  bool  // in a workbook
@@ -63,6 +66,9 @@ type (
 		Fields   []string `json:"fields" help:"what differs"`
 		Password string   `json:"password,omitempty" help:"generated, and shown only once"`
 		Weak     bool     `json:"weak_password,omitempty" help:"the new password is short, or the account's name"`
+
+		Invitation *invitation.Made `json:"invitation,omitempty"`
+		invite     *invitation.Request
 	}
 )
 
@@ -98,6 +104,8 @@ type plan struct {
 	taken   map[string]string // what already uses each address
 	changes []storage.AccountChange
 	result  Provisioned
+
+	invitations *invitation.Service
 }
 
 // provision applies all changes atomically. An invalid account fails the whole request unless
@@ -148,7 +156,7 @@ func (p *plan) skip(w Wanted, problem error) {
 }
 
 func (d *Directory) newPlan(ctx context.Context, o BulkOptions) (*plan, error) {
-	p := &plan{BulkOptions: o, store: d.Store, hosted: map[string]bool{},
+	p := &plan{BulkOptions: o, store: d.Store, invitations: d.Invitations, hosted: map[string]bool{},
 		taken: map[string]string{}, result: Provisioned{DryRun: o.DryRun}}
 	domains, err := d.Store.Domains(ctx)
 	for _, domain := range domains {
@@ -233,6 +241,9 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 		change.Verifier, err = p.nextVerifier(ctx, &c, w.Password)
 	} else if w.removePassword {
 		change.Verifier, err = p.voidVerifier(ctx, &c)
+	}
+	if err == nil && create && w.invite {
+		err = p.planInvitation(ctx, &c, w)
 	}
 	if err != nil {
 		return err

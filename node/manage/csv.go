@@ -23,28 +23,33 @@ type ImportRequest struct {
 	SkipInvalid bool `json:"skip_invalid" help:"import the valid rows even if others are invalid"`
 }
 
-// strictImport adds what the pages ask for.
+// strictImport adds what tokens of the API cannot ask for.
 type strictImport struct {
 	ImportRequest
 	Strict bool `json:"strict"` // a row with a weak new password is invalid
+	Invite bool `json:"invite"`
 }
 
 func (d *Directory) importAccounts(ctx context.Context, in strictImport) (Provisioned, error) {
-	all, h, err := in.rows()
+	all, h, err := in.rows(in.Invite)
 	if err != nil {
 		return Provisioned{}, control.Invalid(opProvision, "%v", err)
 	}
 	for i := range all {
-		all[i].strict = in.Strict
+		all[i].strict, all[i].invite = in.Strict, in.Invite
 	}
+	in.NoPassword = in.NoPassword || in.Invite
 
 	done, err := d.provision(ctx, all, in.BulkOptions, in.SkipInvalid)
 	done.HeaderLine, done.Ignored = h.line, h.ignored
 	done.Warnings = warningsOf(all)
 	if err == nil && !done.DryRun {
 		audit := journal.New(d.Replica)
-		for _, c := range done.Changes {
+		for i, c := range done.Changes {
 			audit.NoteChange(journal.Actor(ctx), SetAccount.Name, c.Address, nil)
+			if c.invite != nil {
+				done.Changes[i].Invitation = d.Invitations.InviteNew(ctx, *c.invite)
+			}
 		}
 	}
 	return done, err
@@ -79,6 +84,7 @@ var columns = map[string]func(w *Wanted, cell string) error{
 	"name":        func(w *Wanted, cell string) error { w.Name = &cell; return nil },
 	"first_name":  func(w *Wanted, cell string) error { w.firstName = cell; return nil },
 	"last_name":   func(w *Wanted, cell string) error { w.lastName = cell; return nil },
+	"invite_to":   func(w *Wanted, cell string) error { w.inviteTo = cell; return nil },
 	ignoredColumn: func(*Wanted, string) error { return nil },
 	"password": func(w *Wanted, cell string) error {
 		if strings.Trim(cell, "*•● ") == "" {
@@ -117,7 +123,7 @@ var columns = map[string]func(w *Wanted, cell string) error{
 // Accounts returns the rows that can be parsed; an import changes no other accounts. Unless
 // SkipInvalid is set, it also returns an error for the first invalid row.
 func (in ImportRequest) Accounts() (readable []Wanted, err error) {
-	all, _, err := in.rows()
+	all, _, err := in.rows(false)
 	for _, w := range all {
 		if w.problem == nil {
 			readable = append(readable, w)
@@ -129,10 +135,13 @@ func (in ImportRequest) Accounts() (readable []Wanted, err error) {
 }
 
 // rows parses the CSV file. Errors never quote a cell, because a misplaced one may be a password.
-func (in ImportRequest) rows() (all []Wanted, h header, err error) {
+func (in ImportRequest) rows(invite bool) (all []Wanted, h header, err error) {
 	r, h, err := findHeader(in.CSV)
 	if err != nil {
 		return nil, h, err
+	}
+	if invite {
+		h.readInvitees()
 	}
 	for {
 		record, line, err := r.Next()

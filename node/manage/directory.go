@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"trivet/groupware"
+	"trivet/internal/feature/invitation"
 	"trivet/node/control"
 	"trivet/node/replica"
 	"trivet/node/zone"
@@ -23,6 +24,8 @@ type Directory struct {
 	}
 	// Calendars, if not nil, ends the meetings of a removed account.
 	Calendars *groupware.Service
+	// Invitations makes the links of new accounts. It is for Trivet's own packages.
+	Invitations *invitation.Service
 
 	zones *zone.Zones
 }

@@ -90,7 +90,7 @@ var accountData = feature.Declare(
 		Removal:   feature.Undoable,
 		Departure: feature.Passes,
 		List: feature.Select(`SELECT l.address, 'alias' FROM alias l JOIN alias_target t ON t.alias_id = l.id
-			JOIN account a ON a.address = t.target WHERE a.id = ?1
+			JOIN account a ON a.address = t.target WHERE a.id = ?1 AND l.id NOT IN (SELECT alias_id FROM mask)
 			UNION SELECT g.address, 'group' FROM mail_group g JOIN mail_group_member m ON m.group_id = g.id
 			JOIN account a ON a.address = m.address WHERE a.id = ?1`),
 		Restore: feature.OmitAccess,

@@ -134,6 +134,16 @@ func (s *Sender) Notify(ctx context.Context, occasion, to, subject, text string)
 	return s.QueueOwn(ctx, id, to, signatures+string(raw))
 }
 
+// QueueText queues a text from the postmaster of a hosted domain.
+func (s *Sender) QueueText(ctx context.Context, domain, to, subject, text string) error {
+	id := submit.NewID() + "@" + domain
+	message, err := s.signedNotice(ctx, "postmaster@"+domain, to, subject, text, id)
+	if err != nil {
+		return err
+	}
+	return s.QueueOwn(ctx, sha256.Sum256([]byte(id)), to, message)
+}
+
 // SendUrgent sends a text message from this server. Remote recipients are contacted directly,
 // because the queue needs a quorum and disk space. After an error the caller retries with the same
 // id.

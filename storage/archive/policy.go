@@ -131,6 +131,9 @@ func applySetAuditor(t *engine.Tx, b setAuditor) (any, error) {
 	if n, err := t.DB.Exec(query, account, domain); err != nil || n == 0 {
 		return nil, err
 	}
+	if err := engine.Emit(t, directory.RoleChanged{ID: account, Removed: b.Remove}); err != nil {
+		return nil, err
+	}
 	return nil, logAccess(t, domain, b.Address, action, "")
 }
 

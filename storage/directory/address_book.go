@@ -47,7 +47,7 @@ const selectEntries = `WITH RECURSIVE own(address) AS (SELECT ?2
 			JOIN mail_group_member m ON m.group_id = g.id AND m.address = own.address)
 	SELECT id, address, name FROM account WHERE domain_id = ?1 AND NOT disabled AND NOT service
 	UNION ALL SELECT id, address, '' FROM alias WHERE domain_id = ?1 AND NOT with_domain
-		AND id NOT IN (SELECT alias_id FROM former_address)
+		AND id NOT IN (SELECT alias_id FROM former_address UNION ALL SELECT alias_id FROM mask)
 		AND EXISTS (SELECT 1 FROM alias_target WHERE alias_id = alias.id)
 	UNION ALL SELECT id, address, name FROM mail_group g WHERE domain_id = ?1
 		AND (senders < ?3 OR senders = ?3 AND address IN own
@@ -55,7 +55,7 @@ const selectEntries = `WITH RECURSIVE own(address) AS (SELECT ?2
 	ORDER BY 2`
 
 // Entries returns the directory of an account's domain, ordered by address, or nothing if that is
-// turned off. It omits disabled and service accounts, former addresses, the aliases that were
+// turned off. It omits disabled and service accounts, former and masked addresses, the aliases that were
 // created with the domain, and groups that the account may not write to.
 func (l Lists) Entries(ctx context.Context, account int64) (all []Entry, _ error) {
 	if !l.hasDirectories() {

@@ -42,6 +42,11 @@ func (s *Store) DomainAdministrators(ctx context.Context, domain string) ([]stri
 		WHERE d.name = ? ORDER BY c.address`, domain)
 }
 
+// Administrators lists the addresses of the enabled administrators of the whole system.
+func (s *People) Administrators(ctx context.Context) ([]string, error) {
+	return engine.List(ctx, s.engine, "SELECT address FROM account WHERE admin AND NOT disabled ORDER BY address", engine.FirstText)
+}
+
 func (s *Store) names(ctx context.Context, query string, of any) ([]string, error) {
 	return engine.List(ctx, s.engine, query, engine.FirstText, of)
 }
@@ -60,6 +65,8 @@ func applySetDomainAdministrator(t *engine.Tx, b setDomainAdministrator) (any, e
 	if b.Remove {
 		query = "DELETE FROM domain_administrator WHERE domain_id = ? AND account_id = ?"
 	}
-	_, err = t.DB.Exec(query, domain, account)
-	return nil, err
+	if n, err := t.DB.Exec(query, domain, account); err != nil || n == 0 {
+		return nil, err
+	}
+	return nil, engine.Emit(t, RoleChanged{account, b.Remove})
 }

@@ -55,7 +55,7 @@ func applySetAlias(t *engine.Tx, b setAlias) (any, error) {
 		return nil, cmp.Or[error](err, engine.Fail(op, engine.KindNotFound, "see 'trivet alias list'"))
 	}
 	_, before, err := holderOf(t.DB, b.Address)
-	if err != nil {
+	if err := cmp.Or(err, notMasked(t, op, b.Address)); err != nil {
 		return nil, err
 	}
 	if err := replaceTargets(t, op, ids[0], b); err != nil {

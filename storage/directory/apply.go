@@ -1,6 +1,8 @@
 package directory
 
 import (
+	"cmp"
+
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/base/textutil"
@@ -64,6 +66,12 @@ func applyRemoveDomain(t *engine.Tx, b Named) (any, error) {
 func dropDomain(t *engine.Tx, b Named) error {
 	op := "remove domain " + b.Name
 	id, err := DomainID(t, op, b.Name)
+	if err != nil {
+		return err
+	}
+	err = t.RefuseIf(engine.Fail(op, engine.KindInvalid, "accounts that have moved still have masked addresses in it; see 'trivet mask list'"),
+		`SELECT 1 FROM alias l JOIN mask ON alias_id = l.id JOIN account a ON a.id = account_id
+		WHERE l.domain_id = ?1 AND a.domain_id <> ?1`, id)
 	if err != nil {
 		return err
 	}
@@ -157,8 +165,13 @@ func applyCreateAccount(t *engine.Tx, b createAccount) (any, error) {
 	return nil, engine.Emit(t, AccountCreated{id, b.Service})
 }
 
-// addressFree fails with KindExists if address belongs to an account, alias or group.
+// addressFree fails with KindExists unless address can be given out.
 func addressFree(t *engine.Tx, op, address string) error {
+	return cmp.Or(notMasked(t, op, address), addressUnused(t, op, address))
+}
+
+// addressUnused fails with KindExists if address belongs to an account, alias or group.
+func addressUnused(t *engine.Tx, op, address string) error {
 	current, err := CurrentAddress(t.DB, address) // it may be in use under its domain's new name
 	if err != nil {
 		return err
@@ -192,7 +205,7 @@ func dropAccount(t *engine.Tx, address string) error {
 	if err != nil {
 		return err
 	}
-	if err := dropFormerAddresses(t, id); err != nil {
+	if err := dropOwnAliases(t, id); err != nil {
 		return err
 	}
 	if err := notTargeted(t, op, address); err != nil {

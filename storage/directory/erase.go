@@ -64,7 +64,7 @@ func EraseRemoved(t *engine.Tx, e Erased) error {
 // allAddresses returns an account's current and former addresses, including those under former
 // domain names.
 func allAddresses(t *engine.Tx, account int64, address string) ([]string, error) {
-	own, err := formerAddresses(t, account)
+	own, err := ownAliases(t, account)
 	if err != nil {
 		return nil, err
 	}

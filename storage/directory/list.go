@@ -101,14 +101,14 @@ const aliasTargets = `(SELECT group_concat(target, char(10)) FROM alias_target
 var aliasList = list{
 	name:    "aliases",
 	columns: "address, created, " + aliasTargets,
-	from: `(SELECT * FROM alias
-		WHERE EXISTS (SELECT 1 FROM alias_target WHERE alias_id = alias.id)) alias`,
+	from: `(SELECT * FROM alias WHERE id NOT IN (SELECT alias_id FROM mask)
+		AND EXISTS (SELECT 1 FROM alias_target WHERE alias_id = alias.id)) alias`,
 	text:   "address || ' ' || " + aliasTargets,
 	domain: "domain_id",
 	order:  "ORDER BY address",
 }
 
-// Aliases returns the selected aliases, ordered by address.
+// Aliases returns the selected aliases, ordered by address. Masked addresses are left to [Masks].
 func (l Lists) Aliases(ctx context.Context, s Selection) (page []Alias, err error) {
 	err = l.each(ctx, aliasList, s, func(st *sqlite.Stmt) {
 		page = append(page, Alias{Address: st.ColumnText(0),

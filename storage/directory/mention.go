@@ -35,7 +35,7 @@ var (
 	targetMentions = engine.SQLMentions(`SELECT t.target, 'target of the alias ' || a.address
 		FROM alias_target t JOIN alias a ON a.id = t.alias_id
 		WHERE instr(t.target, ?1) AND substr(a.address, -length(?1) - 1) <> '@' || ?1
-		AND a.id NOT IN (SELECT alias_id FROM former_address)`, "")
+		AND a.id NOT IN (SELECT alias_id FROM former_address UNION ALL SELECT alias_id FROM mask)`, "")
 	forwardMentions = engine.Mentions{Find: findForwards,
 		Clear: func(t *engine.Tx, address string) error {
 			return Renamed{From: address}.rewriteForwards(t)

@@ -30,6 +30,11 @@ type (
 	// LoginReset is emitted when an account's earlier logins no longer show that they were its
 	// owner's: it gets a new password or its first second factor, or all its factors are removed.
 	LoginReset struct{ ID int64 }
+	// RoleChanged is emitted after an account has become an administrator or an auditor, or has ceased to be one.
+	RoleChanged struct {
+		ID      int64
+		Removed bool
+	}
 	// DomainRemoved is emitted before a domain is deleted.
 	DomainRemoved struct{ Name string }
 )
@@ -56,7 +61,7 @@ func New(e *engine.Engine) *Store {
 		Tables:   tables,
 		Commands: commands,
 		Triggers: []engine.Trigger{engine.On(endLogins), engine.On(renameInRemoved),
-			engine.On(eraseFromRemoved), engine.On(prepareRestore), engine.On(unlistOlderDomains)},
+			engine.On(eraseFromRemoved), engine.On(prepareRestore), engine.On(unlistOlderDomains), engine.On(noteMaskUsed)},
 	})
 	return s
 }

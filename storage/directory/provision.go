@@ -71,21 +71,36 @@ func (c AccountChange) apply(t *engine.Tx) error {
 	}
 	Revoke(t, id)
 	t.Touch(-id, id)
-	_, err = t.DB.Exec(`UPDATE account SET name = ifnull(?, name),
-		admin = ifnull(? AND NOT service, admin), quota_bytes = ifnull(?, quota_bytes),
+	_, err = t.DB.Exec(`UPDATE account SET name = ifnull(?, name), quota_bytes = ifnull(?, quota_bytes),
 		quota_messages = ifnull(?, quota_messages) WHERE id = ?`, orNull(c.Name),
-		orNull(c.Admin), orNull(c.QuotaBytes), orNull(c.QuotaMessages), id)
+		orNull(c.QuotaBytes), orNull(c.QuotaMessages), id)
+	if err == nil && c.Admin != nil {
+		err = setAdmin(t, id, *c.Admin)
+	}
 	if err == nil && c.Disabled != nil {
 		err = Disable(t, id, *c.Disabled)
 	}
 	if err != nil || c.Create || c.Verifier == nil {
 		return err
 	}
-	if _, err := applySetPassword(t, setPassword{c.Address, *c.Verifier, nil}); err != nil {
+	return ResetPassword(t, id, c.Address, *c.Verifier)
+}
+
+// ResetPassword gives an account a new password, and logs its browsers out.
+func ResetPassword(t *engine.Tx, id int64, address string, v Verifier) error {
+	if _, err := applySetPassword(t, setPassword{address, v, nil}); err != nil {
 		return err
 	}
-	_, err = applyEndWebSessions(t, endWebSessions{Account: id})
+	_, err := applyEndWebSessions(t, endWebSessions{Account: id})
 	return err
+}
+
+func setAdmin(t *engine.Tx, id int64, admin bool) error {
+	n, err := t.DB.Exec("UPDATE account SET admin = NOT admin WHERE id = ? AND admin <> (? AND NOT service)", id, admin)
+	if err != nil || n == 0 {
+		return err
+	}
+	return engine.Emit(t, RoleChanged{id, !admin})
 }
 
 func orNull[T any](value *T) any {

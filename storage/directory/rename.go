@@ -123,6 +123,9 @@ func vacateAddress(t *engine.Tx, op string, r Renamed) error {
 		return err
 	}
 	if len(targets) == 1 && targets[0] == r.From {
+		if err := notMasked(t, op, r.To); err != nil {
+			return err
+		}
 		return dropAliases(t, "address = ?1", r.To)
 	}
 	return addressFree(t, op, r.To)
@@ -131,19 +134,19 @@ func vacateAddress(t *engine.Tx, op string, r Renamed) error {
 // dropAliases deletes the aliases that meet a condition.
 func dropAliases(t *engine.Tx, where string, arg any) error {
 	chosen := " WHERE alias_id IN (SELECT id FROM alias WHERE " + where + ")"
-	return t.ExecAll([]string{"DELETE FROM alias_target" + chosen,
+	return t.ExecAll([]string{"DELETE FROM alias_target" + chosen, "DELETE FROM mask" + chosen,
 		"DELETE FROM former_address" + chosen, "DELETE FROM alias WHERE " + where}, arg)
 }
 
-func formerAddresses(t *engine.Tx, account int64) ([]string, error) {
-	return t.DB.Texts(`SELECT l.address FROM former_address f JOIN alias l ON l.id = f.alias_id
-		WHERE f.account_id = ? ORDER BY l.address`, account)
+// ownAliases returns an account's former and masked addresses.
+func ownAliases(t *engine.Tx, account int64) ([]string, error) {
+	return t.DB.Texts(`SELECT address FROM alias WHERE id IN (SELECT alias_id FROM former_address WHERE account_id = ?1
+		UNION ALL SELECT alias_id FROM mask WHERE account_id = ?1) ORDER BY address`, account)
 }
 
-// dropFormerAddresses removes the aliases left by renames of an account.
-func dropFormerAddresses(t *engine.Tx, account int64) error {
-	former, err := formerAddresses(t, account)
-	for _, address := range former {
+func dropOwnAliases(t *engine.Tx, account int64) error {
+	own, err := ownAliases(t, account)
+	for _, address := range own {
 		if err == nil {
 			_, err = applyRemoveAlias(t, Named{address})
 		}

@@ -96,7 +96,7 @@ func (r *resolver) follow(v visit) (found bool, err error) {
 	r.seen[address] = foundHere
 	v.step = len(r.out.Route)
 	r.out.Route = append(r.out.Route, route.Step{Address: address, Behind: v.behind})
-	for _, kind := range [...]func(visit) (bool, error){r.account, r.alias, r.group} {
+	for _, kind := range [...]func(visit) (bool, error){r.account, r.closedMask, r.alias, r.group} {
 		if found, err = kind(v); found || err != nil {
 			r.entry = address // the outermost call sets it last
 			return found, err

@@ -84,7 +84,7 @@ func eraseKept(t *engine.Tx, e Erased) error {
 		if err != nil {
 			break
 		}
-		if err = addressFree(t, "", address); err == nil {
+		if err = addressUnused(t, "", address); err == nil {
 			err = forgetAddress(t, Erased{e.Account, address})
 		} else if engine.KindOf(err) == engine.KindExists {
 			err = engine.Emit(t, Erased{e.Account, "erased@erased.invalid"}) // for the rows with its ID
@@ -174,7 +174,7 @@ func prepareFormerAddresses(t *engine.Tx, r *removal.Restoring) error {
 		address := alias.Before.Text("address")
 		domain, err := DomainID(t, "", DomainOf(address))
 		if err == nil {
-			err = addressFree(t, "", address)
+			err = addressUnused(t, "", address)
 		}
 		switch kind := engine.KindOf(err); {
 		case err == nil && address == r.Restored:

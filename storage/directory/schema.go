@@ -133,6 +133,12 @@ var schema = []engine.Step{
 		PRIMARY KEY (account_id, stored_key)) STRICT, WITHOUT ROWID`,
 	}},
 	{Version: 51, Piece: 2, SQL: []string{`CREATE INDEX mail_group_member_address ON mail_group_member (address)`}},
+	// Masked addresses. hash is the SHA-256 of a local part; alias is the ID that it has or had.
+	{Version: 52, Piece: 3, SQL: []string{
+		`CREATE TABLE mask (alias_id INTEGER PRIMARY KEY, account_id INTEGER NOT NULL, note TEXT NOT NULL, used INTEGER NOT NULL) STRICT`,
+		`CREATE INDEX mask_account ON mask (account_id)`,
+		`CREATE TABLE mask_name (hash BLOB PRIMARY KEY, alias INTEGER NOT NULL) STRICT, WITHOUT ROWID`,
+	}},
 }
 
 var tables = []engine.Table{
@@ -178,4 +184,7 @@ var tables = []engine.Table{
 	{Rank: 265, Name: "unlisted_domain", Key: "domain_id"},
 	{Rank: 266, Name: "searchable_domain", Key: "domain_id"},
 	{Rank: 1001, Name: "former_password", Key: "account_id, stored_key", OfAccount: true},
+	{Rank: 1125, Name: "mask", Key: "alias_id", OfAccount: true,
+		Export: "SELECT address, note, created, used FROM mask JOIN alias ON id = alias_id WHERE account_id = ?"},
+	{Rank: 1126, Name: "mask_name", Key: "hash"},
 }

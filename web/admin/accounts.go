@@ -14,16 +14,13 @@ import (
 // accountActions are the forms that change accounts.
 var accountActions = map[string]action{
 	"account-add": {op: "account.add", subject: by("address"), scoped: true, input: func(c *call, f form) (any, error) {
-		v, err := c.verifier(f, storage.Verifier{})
-		if err != nil {
-			return nil, err
-		}
-		quota, err := f.sizeInBytes("quota")
-		if f.on("admin") && !c.scope.all {
-			return nil, denied()
-		}
-		return storage.NewAccount{Address: f.text("address"), Name: f.text("name"), Admin: f.on("admin"), Service: f.on("service"), Verifier: v, QuotaBytes: quota}, err
+		v, verifierErr := c.verifier(f, storage.Verifier{})
+		account, err := c.newAccount(f)
+		account.Verifier = v
+		return account, cmp.Or(verifierErr, err)
 	}},
+	"account-add-invite": {op: "account.add", subject: by("address"), scoped: true, show: true, input: invitedAccount},
+	"account-invite":     {op: "account.invite", subject: by("address"), scoped: true, show: true, input: texts("address", "to")},
 	"account-password": {op: "account.password", subject: by("address"), scoped: true, input: func(c *call, f form) (any, error) {
 		v, err := c.verifierWithSalt(f)
 		in := object{"address": f.text("address"), "verifier": v}
@@ -70,6 +67,26 @@ var accountActions = map[string]action{
 		return object{"address": f.text("address"), "challenge": f.text("challenge"), "digest": f.on("digest")}, nil
 	}},
 	"spam-digest": {op: "spam.digest", subject: by("address"), scoped: true, input: named("address")},
+}
+
+func (c *call) newAccount(f form) (storage.NewAccount, error) {
+	quota, err := f.sizeInBytes("quota")
+	switch invited := f.text("do") == "account-add-invite"; {
+	case f.on("admin") && !c.scope.all:
+		err = denied()
+	case invited && f.Get("password") != "", !invited && f.text("invite_to") != "":
+		err = invalid("invite.either")
+	}
+	return storage.NewAccount{Address: f.text("address"), Name: f.text("name"), Admin: f.on("admin"), Service: f.on("service"), QuotaBytes: quota}, err
+}
+
+func invitedAccount(c *call, f form) (any, error) {
+	account, err := c.newAccount(f)
+	return struct {
+		storage.NewAccount
+		Invite bool   `json:"invite"`
+		To     string `json:"invite_to"`
+	}{account, true, f.text("invite_to")}, err
 }
 
 // changedAccount builds the input that changes one field of an existing account.

@@ -30,7 +30,7 @@ var provisioningActions = map[string]action{
 func importAction(dryRun bool) action {
 	return action{op: "account.import", show: true, input: func(_ *call, f form) (any, error) {
 		file, err := accountsFile(f)
-		return object{"csv": file, "dry_run": dryRun,
+		return object{"csv": file, "dry_run": dryRun, "invite": f.on("invite"),
 			"no_password": f.on("no_password"), "skip_invalid": f.on("skip_invalid"), "strict": true}, err
 	}}
 }

@@ -1,6 +1,7 @@
 package accountcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"trivet/cmd/trivet/cli"
 	"trivet/internal/base/partial"
 	accountpart "trivet/internal/feature/account/part"
+	"trivet/internal/feature/invitation"
 	"trivet/node/config"
 	"trivet/node/manage"
 	"trivet/node/privacy"
@@ -40,6 +42,7 @@ func (c accountCommands) accountCommand() *cobra.Command {
 			c.accountExport),
 		cli.Declared(c.Invocation, privacy.Erase, printErasures),
 		c.accountPasswordCommand(),
+		c.inviteCommand(),
 		c.appPasswordCommand(),
 		c.factorCommand(),
 		c.sessionCommand(),
@@ -79,7 +82,8 @@ func (c accountCommands) accountRemoveCommand() *cobra.Command {
 // accountWithPassword is an account with its generated password, which is shown only once.
 type accountWithPassword struct {
 	storage.Account
-	Password string `json:"password,omitempty"`
+	Password   string           `json:"password,omitempty"`
+	Invitation *invitation.Made `json:"invitation,omitempty"`
 }
 
 func (a accountWithPassword) text(what string) func(io.Writer) {
@@ -88,11 +92,18 @@ func (a accountWithPassword) text(what string) func(io.Writer) {
 		if a.Password != "" {
 			fmt.Fprintf(w, "password (shown only now): %s\n", a.Password)
 		}
+		printInvitation(w, a.Invitation)
 	}
 }
 
+type newAccount struct {
+	storage.NewAccount
+	Invite   bool   `json:"invite,omitempty"`
+	InviteTo string `json:"invite_to,omitempty"`
+}
+
 func (c accountCommands) accountAddCommand() *cobra.Command {
-	var account storage.NewAccount
+	var account newAccount
 	var quota config.Size
 	cmd := cli.Command("add ADDRESS", "Create an account with its folders", 1, 1, nil)
 	fromStdin := cli.PasswordFlag(cmd)
@@ -101,6 +112,8 @@ func (c accountCommands) accountAddCommand() *cobra.Command {
 	flags.BoolVar(&account.Admin, "admin", false, "may administer this system")
 	flags.BoolVar(&account.Service, "service", false,
 		"for a program: no mailbox, gets no mail, logs in for SQL only")
+	flags.BoolVar(&account.Invite, "invite", false, "print a link at which the person chooses a password")
+	flags.StringVar(&account.InviteTo, "invite-to", "", "like --invite, and mail the link to this `address`")
 	flags.Var(&quota, "quota", "bytes of mail the account may keep; 0: unlimited")
 	flags.Int64Var(&account.QuotaMessages, "quota-messages", 0,
 		"messages the account may keep; 0: unlimited")
@@ -115,16 +128,25 @@ func (c accountCommands) accountAddCommand() *cobra.Command {
 			return cli.UsageOf(cmd, fmt.Errorf("--service cannot be combined with --admin or a quota"))
 		}
 		account.QuotaBytes = int64(quota)
-		var made accountWithPassword
-		if account.Verifier, made.Password, err = c.ChoosePassword(*fromStdin); err != nil {
-			return err
+		if account.Invite = account.Invite || account.InviteTo != ""; account.Invite && *fromStdin {
+			return cli.UsageOf(cmd, errors.New("give either a password or an invitation"))
 		}
-		if err := c.Ask(cmd.Context(), "account.add", account, &made.Account); err != nil {
-			return err
-		}
-		return c.Print(made, made.text("was created"))
+		return c.addAccount(cmd, account, *fromStdin)
 	}
 	return cmd
+}
+
+func (c accountCommands) addAccount(cmd *cobra.Command, account newAccount, fromStdin bool) (err error) {
+	var made accountWithPassword
+	if !account.Invite {
+		if account.Verifier, made.Password, err = c.ChoosePassword(fromStdin); err != nil {
+			return err
+		}
+	}
+	if err := c.Ask(cmd.Context(), "account.add", account, &made); err != nil {
+		return err
+	}
+	return cmp.Or(c.Print(made, made.text("was created")), invitationProblem(made.Invitation))
 }
 
 // accountChange has the flags of 'account set', which include those of 'account add'.

@@ -3,6 +3,7 @@ package accountcmd
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/node/control"
 	"trivet/node/manage"
 	"trivet/node/provision"
 	"trivet/storage"
@@ -21,6 +23,9 @@ func printProvisioned(w io.Writer, p manage.Provisioned) {
 		fmt.Fprintf(w, "%s\t%s\t%s", c.Action, c.Address, strings.Join(c.Fields, ", "))
 		if c.Password != "" {
 			fmt.Fprintf(w, "\tpassword (shown only now): %s", c.Password)
+		}
+		if c.Invitation != nil && c.Invitation.Link != "" {
+			fmt.Fprintf(w, "\tlink (shown only now): %s", c.Invitation.Link)
 		}
 		if c.Weak {
 			fmt.Fprint(w, "\twarning: the password can be guessed")
@@ -34,9 +39,15 @@ func printProvisioned(w io.Writer, p manage.Provisioned) {
 	fmt.Fprintf(w, "%d %s, %d unchanged\n", len(p.Changes), verb, p.Unchanged)
 }
 
+type accountImport struct {
+	manage.ImportRequest
+	Invite bool `json:"invite" help:"give new accounts a link in place of a password, and mail it to the column invite_to"`
+}
+
 // importCommand returns `account import`, which prints its totals and fails if it skipped a row.
 func importCommand(c *cli.Invocation) *cobra.Command {
-	return cli.DeclaredWithCheck(c, manage.ImportAccounts, func(w io.Writer, p manage.Provisioned) {
+	spec := control.Spec[accountImport, manage.Provisioned](manage.ImportAccounts)
+	return cli.DeclaredWithCheck(c, spec, func(w io.Writer, p manage.Provisioned) {
 		printProvisioned(w, p)
 		cli.PrintBalance(w, len(p.Changes), p.Unchanged, p.Skipped)
 		for _, problem := range p.Problems {
@@ -54,12 +65,19 @@ func importCommand(c *cli.Invocation) *cobra.Command {
 		if p.DryRun {
 			fmt.Fprintln(w, "This was a dry run: nothing was changed.")
 		}
-	}, func(p manage.Provisioned) error {
-		if p.Skipped > 0 {
-			return fmt.Errorf("%d invalid rows were skipped", p.Skipped)
+	}, importProblems)
+}
+
+func importProblems(p manage.Provisioned) (err error) {
+	if p.Skipped > 0 {
+		err = fmt.Errorf("%d invalid rows were skipped", p.Skipped)
+	}
+	for _, c := range p.Changes {
+		if problem := invitationProblem(c.Invitation); problem != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", c.Address, problem))
 		}
-		return nil
-	})
+	}
+	return err
 }
 
 func printRenamed(w io.Writer, r manage.Rename) {

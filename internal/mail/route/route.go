@@ -27,6 +27,7 @@ type Step struct {
 	Closed   []string `cbor:"-"` // the groups that it would lead to, but which refuse the message
 	Behind   string   `cbor:"-"` // the account whose forward has led here, unless a group lies between
 	Disabled bool     `cbor:"-"` // nobody can log in to Account
+	Masked   bool     `cbor:"-"` // the address is or was a masked one
 }
 
 // Kind says what a hosted address is. It is empty for one that gets no mail.
@@ -112,6 +113,27 @@ func (r Route) Marked(wanted []string) Route {
 		marked[i].Wanted = slices.Contains(wanted, s.Address)
 	}
 	return marked
+}
+
+// Masked reports whether the route begins with a masked address, in any spelling. Whoever writes to it must
+// not learn where it leads.
+func (r Route) Masked() bool {
+	for _, s := range r {
+		if s.Masked || s.List || s.Account != 0 {
+			return s.Masked
+		}
+	}
+	return false
+}
+
+// Assigned reports whether the route's address is somebody's other than by a catch-all.
+func (r Route) Assigned() bool {
+	for _, s := range r {
+		if s.Kind == CatchAll || s.Masked || s.List || s.Account != 0 {
+			return s.Kind != CatchAll
+		}
+	}
+	return false
 }
 
 // Taken is the event for an accepted message whose route passes from one address to another. It

@@ -222,7 +222,7 @@ func (t *Transaction) outbound(m *Message, c *messageCopy) *storage.Outbound {
 // addressed directly, and a user also for all mailboxes in the user's domain. The postmaster gets
 // the rest, so that no bounce goes to a forged address or shows an outsider who is behind an alias.
 func (t *Transaction) overflow(m *Message, c *messageCopy) *queue.Overflow {
-	o := &queue.Overflow{Notify: map[int64]storage.Notify{}}
+	o := &queue.Overflow{Notify: map[int64]storage.Notify{}, Always: t.program != nil}
 	switch {
 	case c.forGroup:
 		for _, id := range c.accounts {
@@ -232,7 +232,7 @@ func (t *Transaction) overflow(m *Message, c *messageCopy) *queue.Overflow {
 		for _, r := range t.recipients {
 			for _, a := range r.Target.Accounts {
 				colleague := t.fromUser() && textutil.DomainOf(a.Address) == textutil.DomainOf(t.source.User.Address)
-				if strings.EqualFold(a.Address, r.Path.String()) || colleague {
+				if strings.EqualFold(a.Address, r.Path.String()) || colleague && !r.Target.Route.Masked() {
 					o.Notify[a.ID] = r.Notify
 				}
 			}

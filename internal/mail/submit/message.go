@@ -65,7 +65,7 @@ func (t *Transaction) Read(ctx context.Context, r io.Reader, lines *LineChecker)
 		m.Close()
 		return nil, err
 	}
-	if t.fromUser() {
+	if t.submitted() {
 		m.endHeaderAtText()
 	}
 

@@ -87,7 +87,7 @@ func (t *Transaction) resolve(ctx context.Context, r *Recipient) error {
 	if err != nil {
 		return err
 	}
-	if refused := refusalOf(left, refusals, t.sender.Size); refused != nil {
+	if refused := refusalOf(left, refusals, t.sender.Size); refused != nil && (t.program == nil || refused != errOverQuota) {
 		return refused
 	}
 	return nil
@@ -111,6 +111,9 @@ func refusalOf(left storage.Recipient, refusals []refusal, size int64) *Error {
 func (t *Transaction) acceptExternal(ctx context.Context, r *Recipient) error {
 	if t.fromUser() {
 		return nil
+	}
+	if t.program != nil {
+		return t.program.acceptExternal()
 	}
 	if t.service.cfg.BackupMX == nil || r.Path.HasLiteral() || hasRouting(r.Path.Unquoted()) {
 		return errNoRelay
@@ -174,10 +177,15 @@ func (r *Recipient) queueRecipients() []storage.OutboundRecipient {
 		original = "rfc822;" + address // RFC 3461 section 5.2.1
 	}
 
+	notify := r.Notify
+	if r.Target.Route.Masked() {
+		notify = storage.NotifyNever
+	}
+
 	var list []storage.OutboundRecipient
 	for _, target := range r.Target.Remote {
 		list = append(list, storage.OutboundRecipient{
-			Address: target, For: address, Original: original, Notify: r.Notify,
+			Address: target, For: address, Original: original, Notify: notify,
 		})
 	}
 

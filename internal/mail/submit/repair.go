@@ -50,11 +50,7 @@ func (t *Transaction) repair(ctx context.Context, m *Message) error {
 		from = t.sender.Path.String()
 	}
 
-	h.complete(from, t.id, m.received)
-	if !h.has["Message-ID"] {
-		m.id = deriveID(m.id, t.id) // without an id, an identical message is not a retry
-	}
-
+	t.complete(m, h, from)
 	if resender != nil {
 		t.resend(ctx, m, h, resender)
 		return nil
@@ -63,10 +59,20 @@ func (t *Transaction) repair(ctx context.Context, m *Message) error {
 	if sender := h.mailbox("Sender"); sender == nil || t.checkOwner(ctx, sender.Address) != nil {
 		h.replaceSender(t.source.User.Address)
 	}
+	if err := t.keepMask(ctx, h); err != nil {
+		return err
+	}
 
 	m.header = h.bytes()
 	m.setAuthor(h.from[0])
 	return nil
+}
+
+func (t *Transaction) complete(m *Message, h *parsedHeader, from string) {
+	h.complete(from, t.id, m.received)
+	if !h.has["Message-ID"] {
+		m.id = deriveID(m.id, t.id) // without an id, an identical message is not a retry
+	}
 }
 
 // checkAuthors refuses an author that the user may not send as, unless the user passes the message

@@ -103,12 +103,17 @@ func (s *Service) process(
 	if err != nil {
 		return err
 	}
+	return t.process(ctx, r.Message, finish)
+}
+
+func (t *Transaction) process(ctx context.Context, content io.Reader, finish func(*Transaction, *Message) error) error {
+	s := t.service
 	if err := s.Ready(ctx); err != nil {
 		return s.Refusal(t.id, err)
 	}
 
 	lines := s.NewLineChecker(true)
-	m, err := t.Read(ctx, &checkedReader{r.Message, &lines}, &lines)
+	m, err := t.Read(ctx, &checkedReader{content, &lines}, &lines)
 	if err != nil {
 		return s.Refusal(t.id, err)
 	}
@@ -145,24 +150,29 @@ func (s *Service) open(ctx context.Context, r Request) (*Transaction, error) {
 		t.sender.Path = envelope.Path{}
 	}
 
-	if limit := s.cfg.Limits.Recipients; limit > 0 && len(r.To) > limit || len(r.To) == 0 {
-		return nil, refuse(550, 5, 3, fmt.Sprintf("A message must have 1 to %d recipients", limit))
+	return t, t.addRecipients(ctx, r.To, r.ToOptions)
+}
+
+// addRecipients stops at the first address that is refused, and names it.
+func (t *Transaction) addRecipients(ctx context.Context, addresses []string, options map[string]Recipient) error {
+	if limit := t.service.cfg.Limits.Recipients; limit > 0 && len(addresses) > limit || len(addresses) == 0 {
+		return refuse(550, 5, 3, fmt.Sprintf("A message must have 1 to %d recipients", limit))
 	}
 
-	for _, address := range r.To {
+	for _, address := range addresses {
 		to, ok := envelope.ParseAddress(address)
 		if !ok {
-			return nil, refuse(501, 1, 3, Printable(address)+" is not a valid address")
+			return refuse(501, 1, 3, Printable(address)+" is not a valid address")
 		}
 
-		recipient := r.ToOptions[address]
+		recipient := options[address]
 		recipient.Path = to
 		if err := t.AddRecipient(ctx, &recipient); err != nil {
-			refusal := *s.Refusal(id, err)
+			refusal := *t.service.Refusal(t.id, err)
 			refusal.Text = Printable(address) + ": " + refusal.Text
 			refusal.Recipient = address
-			return nil, &refusal
+			return &refusal
 		}
 	}
-	return t, nil
+	return nil
 }

@@ -122,10 +122,14 @@ func (t *Transaction) router(m *Message) *router {
 // for. The verdict decides what becomes of each.
 func (t *Transaction) Route(ctx context.Context, m *Message) (err error) {
 	if t.fromUser() {
-		if err := t.repair(ctx, m); err != nil {
-			return err
-		}
+		err = t.repair(ctx, m)
+	} else if t.program != nil {
+		err = t.repairForProgram(ctx, m)
 	}
+	if err != nil {
+		return err
+	}
+
 	if m.structure, err = m.scan(m.header); err != nil {
 		return err
 	}
@@ -202,7 +206,7 @@ func (t *Transaction) original(ctx context.Context, m *Message) (c messageCopy, 
 		m.routes = append(m.routes, r.Target.Route)
 		c.accounts = append(c.accounts, accountIDs(r.Target.Accounts)...)
 		c.missing = append(c.missing, r.Target.Missing...)
-		if t.fromUser() {
+		if t.fromUser() || t.program != nil && !r.Target.Local && r.Target.Shared == "" && !r.isReturnPath {
 			c.external = append(c.external, r.queueRecipients()...)
 		}
 	}

@@ -45,7 +45,7 @@ func (t *Transaction) standing(m *Message) standing {
 	switch {
 	case m.recorded != 0:
 		return m.recorded
-	case t.fromUser():
+	case t.submitted():
 		return provenSender
 	}
 	return standingOf(t.sender.Path, m.authentication().SPF, m.authentication().DMARC)
@@ -57,6 +57,10 @@ func (t *Transaction) standing(m *Message) standing {
 func (t *Transaction) senderHears(m *Message, c *messageCopy) bool {
 	if c.forGroup || c.fetched || c.returned != nil { // the sender is an address of ours, or was proven earlier
 		return true
+	}
+
+	if !t.fromUser() && c.by != "" && t.hasMask() { // a bounce would quote the header, and another server's words
+		return false
 	}
 
 	s := t.standing(m)

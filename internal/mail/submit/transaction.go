@@ -57,6 +57,7 @@ type Transaction struct {
 	responses  map[string]int // see responseID
 	alert      bool           // see [Request.Alert]
 	followsUp  bool           // see [Request.FollowsUp]
+	program    *Program       // nil unless one sends the message
 
 	commit func(context.Context, []storage.Delivery) error // see [Request.Commit]
 }
@@ -129,6 +130,9 @@ func (t *Transaction) Recipients() []Recipient { return t.recipients }
 
 // fromUser reports whether the message is from a user, not from another server.
 func (t *Transaction) fromUser() bool { return t.source.User.ID != 0 }
+
+// submitted reports whether the message begins here: with a user, or with a [Program].
+func (t *Transaction) submitted() bool { return t.fromUser() || t.program != nil }
 
 // checkOwner refuses an address that the user may not send as.
 func (t *Transaction) checkOwner(ctx context.Context, address string) error {

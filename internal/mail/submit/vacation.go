@@ -36,7 +36,7 @@ func (t *Transaction) sendAutoReplies(ctx context.Context, m *Message) {
 
 	done := map[int64]bool{}
 	reply := func(account int64, send func(*autoReply) error) {
-		if done[account] {
+		if done[account] || t.hides(account) { // the text of a reply usually names its author
 			return
 		}
 

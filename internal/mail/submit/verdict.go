@@ -104,7 +104,7 @@ var errUnscanned = refuse(451, 3, 0, "A required check of the message did not an
 // scanSubmitted refuses a user's message that has a virus. Other mail is scanned with its verdict.
 func (t *Transaction) scanSubmitted(ctx context.Context, m *Message) error {
 	scanner := t.service.cfg.Scanner
-	if scanner == nil || !t.fromUser() {
+	if scanner == nil || !t.submitted() {
 		return nil
 	}
 

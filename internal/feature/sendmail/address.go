@@ -1,0 +1,118 @@
+package sendmail
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/user"
+	"slices"
+	"strconv"
+	"strings"
+
+	"trivet/internal/base/lazyregexp"
+	"trivet/internal/mail/submit"
+	"trivet/storage/engine"
+)
+
+var plainLogin = lazyregexp.New(`^[\w-]{1,32}(\.[\w-]{1,24})?$`)
+
+// loginOf returns the name of a Unix user, or its number if no name can stand in an address.
+func loginOf(uid uint32) string {
+	number := strconv.FormatUint(uint64(uid), 10)
+	if u, err := user.LookupId(number); err == nil && plainLogin.MatchString(u.Username) {
+		return u.Username
+	}
+	return number
+}
+
+// send delivers a message of a Unix user. It returns a note if the message has another author than was asked for.
+func (s *Server) send(ctx context.Context, login string, e Envelope, content io.Reader) (note string, err error) {
+	p := submit.Program{Login: login, Name: e.Name, From: e.From,
+		Outside: s.Outside() != "none" && slices.Contains(strings.Split(s.Outside(), ","), login)}
+	if p.Domain, err = s.homeDomain(ctx); err != nil {
+		return "", err
+	}
+	if p.Address, err = s.addressOf(ctx, login); err != nil {
+		return "", err
+	}
+
+	var to []string
+	for _, written := range e.To {
+		addresses, err := s.expand(ctx, written, p.Domain)
+		if err != nil {
+			return "", err
+		}
+		to = append(to, addresses...)
+	}
+	slices.Sort(to)
+
+	replaced, err := s.Submitter().SendFor(ctx, p, slices.Compact(to), content)
+	if _, domain, _ := strings.Cut(replaced, "@"); replaced != "" && !s.isMachine(domain) {
+		note = "sent as " + p.Address + ", with " + replaced + " in Reply-To; to send as an account, log in by SMTP"
+	}
+	return note, err
+}
+
+// homeDomain returns the hosted domain in which the machine has its name, or else the oldest.
+func (s *Server) homeDomain(ctx context.Context) (string, error) {
+	names, err := engine.List(ctx, s.Store.Core.(*engine.Engine), `SELECT name FROM domain
+		ORDER BY iif(substr('.' || ?, -length(name) - 1) = '.' || name, -length(name), 0), id LIMIT 1`, engine.FirstText, s.Hostname())
+	if err == nil && len(names) == 0 {
+		err = failure(exitTemporary, "no domain is hosted yet; see 'trivet domain add'")
+	}
+	return strings.Join(names, ""), err
+}
+
+// addressOf returns LOGIN@HOST. If the host's name is a hosted domain, a prefix keeps that apart from accounts.
+func (s *Server) addressOf(ctx context.Context, login string) (string, error) {
+	for _, prefix := range []string{"", "unix."} {
+		address := prefix + login + "@" + s.Hostname()
+		if to, err := s.Store.Resolve(ctx, address); err != nil || !to.Route.Assigned() {
+			return address, err
+		}
+	}
+	return "", failure(exitDenied, "unix.%s@%s is somebody's address, so this user has none; rename either", login, s.Hostname())
+}
+
+// expand returns the addresses for a recipient. A name on this machine means the same name in the home domain.
+// The administrators get the mail for root, and for Unix users who have no such address.
+func (s *Server) expand(ctx context.Context, written, home string) ([]string, error) {
+	name, domain, _ := strings.Cut(written, "@")
+	address := written
+	if s.isMachine(domain) {
+		address = name + "@" + home
+	}
+
+	to, err := s.Store.Resolve(ctx, address)
+	if err != nil {
+		return []string{address}, nil // submission names the fault
+	}
+
+	isRoot := strings.EqualFold(name, "root")
+	nobodys := to.Local && !to.Route.Assigned()
+	if isRoot && (nobodys || s.isMachine(domain)) || nobodys && s.isMachine(domain) && isUnixUser(name) {
+		return s.administrators(ctx)
+	}
+	return []string{address}, nil
+}
+
+func isUnixUser(name string) bool {
+	_, err := user.Lookup(name)
+	return err == nil
+}
+
+// isMachine reports whether the domain of an address is missing, or names this machine.
+func (s *Server) isMachine(domain string) bool {
+	system, _ := os.Hostname() // empty if unknown
+	short, _, _ := strings.Cut(s.Hostname(), ".")
+	return slices.ContainsFunc([]string{"", "localhost", "localhost.localdomain", s.Hostname(), short, system},
+		func(name string) bool { return strings.EqualFold(name, domain) })
+}
+
+func (s *Server) administrators(ctx context.Context) ([]string, error) {
+	addresses, err := s.Store.People.Administrators(ctx)
+	if err == nil && len(addresses) == 0 {
+		err = failure(exitNoUser, "no administrator can get the mail for root; see 'trivet account set --admin'")
+	}
+	return addresses, err
+}

@@ -1,0 +1,62 @@
+package sendmail
+
+import (
+	"context"
+	"encoding/json"
+	"net"
+	"time"
+)
+
+const (
+	// patience is how long the command waits for a node that restarts or is busy.
+	patience = 10 * time.Second
+	pause    = 100 * time.Millisecond
+	// timeout limits a connection.
+	timeout = 2 * time.Minute
+)
+
+// Send passes a message to the node of a data directory. With the status 0, it is stored on a majority.
+func Send(ctx context.Context, dir string, e Envelope, content []byte) Result {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+
+	for {
+		result := attempt(dir, e, content)
+		if !result.Busy {
+			return result
+		}
+
+		select {
+		case <-ctx.Done():
+			return result
+		case <-time.After(pause):
+		}
+	}
+}
+
+func attempt(dir string, e Envelope, content []byte) (r Result) {
+	socket, owner, err := socketOf(dir)
+	if err != nil {
+		return failure(exitTemporary, "the message was not sent: %v; name the node's directory with --data", err)
+	}
+
+	conn, err := net.DialUnix("unix", nil, socket)
+	if err != nil {
+		return Result{exitTemporary, "the message was not sent: no node in " + dir + " takes mail; see 'trivet status'", true}
+	}
+	defer conn.Close()
+
+	// Anybody can listen on the socket while the node is down.
+	if uid, err := peerOf(conn); err != nil || uid != owner && uid != 0 {
+		return failure(exitTemporary, "the message was not sent: the socket %s does not belong to the owner of %s", socket, dir)
+	}
+
+	// A refusal can cut the writing short. The answer says why.
+	_ = conn.SetDeadline(time.Now().Add(timeout))
+	_ = json.NewEncoder(conn).Encode(e)
+	_, _ = conn.Write(content)
+	if err := json.NewDecoder(conn).Decode(&r); err != nil {
+		return failure(exitTemporary, "the node did not confirm the message: %v", err)
+	}
+	return r
+}
