@@ -31,6 +31,12 @@ func (s *Service) AdoptContacts(ctx context.Context) error {
 	}
 }
 
+// Adopted reports whether [Service.AdoptContacts] is known to have converted all contacts of an account.
+func (s *Service) Adopted(ctx context.Context, account int64) bool {
+	rows, err := s.store.Unadopted(ctx, account-1)
+	return err == nil && (len(rows) == 0 || rows[0].Account != account)
+}
+
 // adopt converts rows of one account. If a card already has a row's address, it takes the row's
 // name.
 func (t *transaction) adopt(rows []collection.Contact) error {

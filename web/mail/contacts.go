@@ -2,7 +2,6 @@ package mail
 
 import (
 	"cmp"
-	"context"
 	"io"
 	"net/http"
 	"net/mail"
@@ -57,19 +56,8 @@ var contactResults = map[string]string{"saved": "mail.contact-saved", "removed":
 // hasAddressBooks reports whether the pages below /contacts replace the webmail's own list.
 func (m *Room) hasAddressBooks() bool { return m.calendars != nil && m.calendars.Available() }
 
-// awaitsCards reports whether an account may have contacts that are not yet in its address book.
-func (m *Room) awaitsCards(ctx context.Context, account int64) bool {
-	store, ok := m.store.(*storage.Store)
-	if !ok {
-		return true
-	}
-
-	rows, err := store.Collections.Unadopted(ctx, account-1)
-	return err != nil || len(rows) > 0 && rows[0].Account == account
-}
-
 func (m *Room) listContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	if m.hasAddressBooks() && !m.awaitsCards(r.Context(), v.Account.ID) {
+	if m.hasAddressBooks() && m.calendars.Adopted(r.Context(), v.Account.ID) {
 		return redirect(w, r, "/contacts?"+r.URL.RawQuery)
 	}
 
