@@ -63,11 +63,11 @@ func (w *writer) raw(p *message.Part) io.Reader {
 
 func (w *writer) room() int { return max(MaxText-w.out.Len(), 0) }
 
-// add appends a paragraph, as far as it fits.
+// add appends a paragraph, as far as it fits. Its white space stays, so a plain message is returned unchanged.
 func (w *writer) add(text string) {
 	w.cut = w.cut || len(text) > w.room()
-	text = strings.ReplaceAll(textutil.Truncate(text, w.room()), "\r\n", "\n")
-	if text = strings.TrimSpace(text); text != "" {
+	text = textutil.Truncate(text, w.room())
+	if strings.TrimSpace(text) != "" {
 		w.out.WriteString(text + "\n\n")
 	}
 }
@@ -136,16 +136,16 @@ func timeText(t calendar.Time) string {
 	switch {
 	case t.IsZero():
 		return ""
-	case t.Date:
-		return t.Wall.Format(time.DateOnly)
+	case t.Floating():
+		return strings.TrimSpace(strings.TrimSuffix(t.Wall.Format("2006-01-02 15:04"), " 00:00") + " " + t.TZID)
 	}
-	return t.In(time.UTC).UTC().Format("2006-01-02 15:04 UTC")
+	return t.In(time.UTC).Format("2006-01-02 15:04 UTC")
 }
 
 // String returns the text, followed by the notes.
 func (w *writer) String() string {
 	var notes strings.Builder
-	note := func(format string, args ...any) { fmt.Fprintf(&notes, "[Left out: "+format+"]\n", args...) }
+	note := func(format string, args ...any) { fmt.Fprintf(&notes, "[Left out: "+format+"]\n\n", args...) }
 	if w.cut {
 		note("the rest of the text")
 	}
@@ -160,5 +160,5 @@ func (w *writer) String() string {
 	if more := len(w.files) - maxNamedFiles; more > 0 {
 		note("further files: %d", more)
 	}
-	return strings.ToValidUTF8(strings.TrimSpace(w.out.String()+notes.String()), "\ufffd")
+	return strings.ToValidUTF8(strings.TrimSuffix(w.out.String()+notes.String(), "\n\n"), "\ufffd")
 }
