@@ -488,9 +488,10 @@ func (v *viewer) readable() (from string, args []any) {
 		return "(SELECT id FROM mailbox WHERE account_id = ?3) r CROSS JOIN mailbox m ON m.id = r.id", []any{v.id}
 	}
 
-	return `(SELECT id FROM mailbox WHERE account_id = ?3 UNION SELECT mailbox_id FROM acl
-		WHERE identifier IN (?4, 'anyone')
-		GROUP BY mailbox_id HAVING instr(group_concat(rights, ''), 'l')
-		AND instr(group_concat(rights, ''), 'r')) r CROSS JOIN mailbox m ON m.id = r.id`,
+	return "(SELECT id FROM mailbox WHERE account_id = ?3 UNION " + grantedMailboxes + ") r CROSS JOIN mailbox m ON m.id = r.id",
 		[]any{v.id, v.address}
 }
+
+// grantedMailboxes selects the mailboxes on which the address ?4 has the rights l and r.
+const grantedMailboxes = `SELECT mailbox_id FROM acl WHERE identifier IN (?4, 'anyone')
+	GROUP BY mailbox_id HAVING instr(group_concat(rights, ''), 'l') AND instr(group_concat(rights, ''), 'r')`

@@ -38,9 +38,10 @@ var queryPhrases = map[string][2]string{
 
 // write fills in the phrases of a query.
 func (w queryWriter) write(template string) string {
-	pairs := []string{"{my_email}", "my_email", "{me}", "SELECT account FROM me"}
+	pairs := []string{"{my_email}", "my_email", "{me}", "SELECT account FROM me", "{granted}", "granted"}
 	if w.ofAccount {
-		pairs = []string{"{my_email}", "(SELECT * FROM email WHERE account = lower(:account))", "{me}", "SELECT lower(:account)"}
+		pairs = []string{"{my_email}", "(SELECT * FROM email WHERE account = lower(:account))", "{me}", "SELECT lower(:account)",
+			"{granted}", "false"}
 	}
 
 	for name, phrase := range queryPhrases {
@@ -61,7 +62,12 @@ type builtInQuery struct {
 }
 
 // meOrShared lists the user's account, and those that share mailboxes with it.
-const meOrShared = "({me} UNION SELECT account FROM mailbox WHERE shared)"
+const meOrShared = "({me} UNION SELECT account FROM mailbox WHERE {granted})"
+
+// isMineOrShared excludes the other messages m of those accounts, which an administrator can read. The row of a
+// shared message may name a copy that is not shared. CASE keeps SQLite from scanning once for each alternative.
+const isMineOrShared = `CASE WHEN m.account IN ({me}) OR m.mailbox_id IN (SELECT id FROM mailbox WHERE {granted}) THEN true
+  ELSE m.id IN (SELECT id FROM message WHERE mailbox_id IN (SELECT id FROM mailbox WHERE {granted})) END`
 
 var builtInQueries = []builtInQuery{
 	{"writers", "Who writes to me most", []MailQueryParameter{daysBack("365"), paramLimit},
@@ -95,12 +101,15 @@ FROM attachment t JOIN email m ON m.mailbox_id = t.mailbox_id AND m.uid = t.uid
 WHERE t.account IN ` + meOrShared + ` AND t.received >= :since AND t.received < :until
 AND ({find}({lower}(t.name), {lower}(:file)) > 0 OR t.type = lower(:file))
 AND {find}({lower}(coalesce(m.from_name, '') || ' ' || coalesce(m.from_address, '')), {lower}(:from)) > 0
+AND ` + isMineOrShared + `
 ORDER BY t.received DESC {limit}`},
 
 	{"find", "Find messages by their words", []MailQueryParameter{{"words", "words that must all occur", ""}, paramLimit},
 		`SELECT m.received, m.from_address, m.subject, m.mailbox, m.uid
 FROM search(:words) s JOIN email m ON m.mailbox_id = s.mailbox_id AND m.uid = s.uid
-WHERE s.account IN ` + meOrShared + ` ORDER BY m.received DESC {limit}`},
+WHERE s.account IN ` + meOrShared + `
+AND ` + isMineOrShared + `
+ORDER BY m.received DESC {limit}`},
 
 	{"unread", "Who sends what I do not read", []MailQueryParameter{daysBack("90"), paramLimit},
 		`SELECT from_address, count(*) AS messages, count(*) FILTER (WHERE NOT seen) AS unread,
@@ -126,7 +135,8 @@ GROUP BY list HAVING count(list) > 0 ORDER BY messages DESC {limit}`},
   count(DISTINCT from_address) AS people, min(received) AS first, max(received) AS last, sum(size) AS bytes
 FROM (SELECT account, thread, subject, seen, from_address, received, size,
     row_number() OVER (PARTITION BY account, thread ORDER BY received, id) AS position
-  FROM email WHERE account IN ` + meOrShared + ` AND thread IS NOT NULL) m
+  FROM email m WHERE account IN ` + meOrShared + ` AND thread IS NOT NULL
+  AND ` + isMineOrShared + `) n
 GROUP BY account, thread ORDER BY messages DESC, last DESC {limit}`},
 
 	{"months", "How much mail came, month by month", nil,
@@ -165,7 +175,8 @@ FROM login WHERE at >= {then} GROUP BY account, service, remote, outcome ORDER B
 
 	{"agenda", "What is on this week", []MailQueryParameter{{"days", "how many days ahead", "7"}},
 		`SELECT starts, ends, summary, location, calendar FROM occurrence({today}, {ahead})
-WHERE account IN ({me} UNION SELECT account FROM calendar WHERE shared)
+WHERE account IN ({me} UNION SELECT account FROM calendar WHERE {granted})
+AND CASE WHEN account IN ({me}) THEN true ELSE calendar_id IN (SELECT id FROM calendar WHERE {granted}) END
 AND status IS DISTINCT FROM 'cancelled' ORDER BY starts`},
 
 	{"unmet", "Whom have I not met for a long time", []MailQueryParameter{daysBack("730"), paramLimit},

@@ -179,14 +179,24 @@ var viewCalendar = viewTable{name: "calendar",
 		{"bytes", kindInteger, 0, ""},
 		{"subscribed", kindBoolean, 0, "mirrors a calendar elsewhere"},
 		{"shared", kindBoolean, 0, "shared with you by another account"},
+		{"granted", kindBoolean, 0, "like shared, but also for an administrator"},
 	},
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		all, err := v.collections(ctx, q, collection.Events, collection.Tasks)
+		asUser := all
+		if err == nil && v.seesAll && v.id != 0 && q.needs("granted") {
+			asUser, err = v.store.groupware.List(ctx, v.id)
+		}
+		granted := map[int64]bool{}
+		for _, c := range asUser {
+			granted[c.ID] = c.Access != collection.Own
+		}
+
 		var rows []record
 		for _, c := range all {
 			rows = append(rows, record{c.ID, viewRow{c.ID, c.OwnerAddress, c.Name(),
 				c.Kind.String(), orNull(c.Properties[collection.PropertyColor]), c.Objects, c.Size,
-				c.Subscribed, c.Access != collection.Own}})
+				c.Subscribed, c.Access != collection.Own, granted[c.ID]}})
 		}
 		return singlePage(rows), err
 	}}

@@ -451,17 +451,19 @@ var viewMailbox = viewTable{name: "mailbox",
 		{"highestmodseq", kindInteger, 0, "grows with each change"},
 		{"created", kindTime, 0, ""},
 		{"shared", kindBoolean, 0, "shared with you by another account"},
+		{"granted", kindBoolean, 0, "like shared, but also for an administrator"},
 	},
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
-		from, args := v.readable()
+		from, _ := v.readable() // its arguments are among those below
 		return v.byID(`SELECT m.id, a.address, m.name, m.special_use, m.messages, m.unseen, m.size,
-			m.uidvalidity, m.uidnext, m.highestmodseq, m.created, m.account_id
+			m.uidvalidity, m.uidnext, m.highestmodseq, m.created, m.account_id,
+			?3 NOT IN (0, m.account_id) AND m.id IN (`+grantedMailboxes+`)
 			FROM `+from+` JOIN account a ON a.id = m.account_id WHERE m.id > ?1
-			ORDER BY m.id LIMIT ?2`, args, func(st *sqlite.Stmt) viewRow {
+			ORDER BY m.id LIMIT ?2`, []any{v.id, v.address}, func(st *sqlite.Stmt) viewRow {
 			return viewRow{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2),
 				orNull(st.ColumnText(3)), st.ColumnInt64(4), st.ColumnInt64(5), st.ColumnInt64(6),
 				st.ColumnInt64(7), st.ColumnInt64(8), st.ColumnInt64(9),
-				millisValue(st.ColumnInt64(10)), !v.seesAll && st.ColumnInt64(11) != v.id}
+				millisValue(st.ColumnInt64(10)), !v.seesAll && st.ColumnInt64(11) != v.id, st.ColumnBool(12)}
 		}), nil
 	}}
 

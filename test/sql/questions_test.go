@@ -213,6 +213,7 @@ func TestQueriesOnMailGiveTheTruth(t *testing.T) {
 
 	n.checkGuides()
 	n.checkShell()
+	n.checkAdministratorsShares()
 	checked = append(checked, n.checkServer()...)
 	for name := range n.queries {
 		if !slices.Contains(checked, name) {
@@ -228,6 +229,17 @@ func (n mailOffice) checkNothingWasAudited() {
 		return n.ask("admin", "mail", "SELECT 1 FROM audit WHERE subject LIKE '%last.example%'", nil) != nil
 	})
 	truth{"operation subject", nil}.check(n.t, "audit", n.ask("admin", "mail", "SELECT * FROM audit WHERE operation LIKE '%.read'", nil))
+}
+
+// checkAdministratorsShares checks that an administrator gets what is shared, and nothing else of its owner's.
+func (n mailOffice) checkAdministratorsShares() {
+	n.RawIMAP("bob").Must("SETACL Work admin@" + domain + " lrs")
+	n.checkBuiltIn("admin", truthsOfMail(n.mail["admin"], n.sharedWith("ann")))
+
+	n.Run("calendar add ann@" + domain + " Empty")
+	n.Run("calendar share ann@" + domain + " Empty admin@" + domain + " read")
+	n.Run("calendar share bob@" + domain + " calendar admin@" + domain + " read")
+	n.checkBuiltIn("admin", map[string]truth{"agenda": {"summary", []string{"admin", "bob"}}})
 }
 
 func (n mailOffice) checkShell() {
