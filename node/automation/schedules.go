@@ -90,7 +90,8 @@ func (p *Part) setSchedule(ctx context.Context, in scheduleChange) (Schedule, er
 		s.To = in.To
 	}
 
-	warning, err := p.Schedules.SetWithQuery(ctx, s, querymail.QueryChange{SQL: in.SQL, Dialect: dialect}, *cmp.Or(in.Paused, &paused))
+	change := querymail.QueryChange{SQL: in.SQL, Dialect: dialect, Zone: in.Zone}
+	warning, err := p.Schedules.SetWithQuery(ctx, s, change, *cmp.Or(in.Paused, &paused))
 	if err != nil {
 		return Schedule{}, err
 	}

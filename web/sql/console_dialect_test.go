@@ -56,6 +56,11 @@ func TestAutoDialectFiltersAndBinds(t *testing.T) {
 	}
 }
 
+func TestFilterFindsTextAmongNumbers(t *testing.T) {
+	ann := newAutoFixture(t)
+	ann.has(ann.get("/sql/shop", http.StatusOK, "sql", "SELECT 1 AS room UNION ALL SELECT '12a'", "_has.room", "= 12a", "_format", "csv"), "12a")
+}
+
 var matchField = regexp.MustCompile(`name="match" value="([^"]*)"`)
 
 func TestAutoDialectEditsRows(t *testing.T) {

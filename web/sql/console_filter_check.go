@@ -10,7 +10,7 @@ import (
 )
 
 // checkFilters refuses a test that compares numbers or dates with something else. PostgreSQL's dialect does that
-// itself, but SQLite would compare anything.
+// itself, but SQLite would compare anything. A value that the column holds is always accepted.
 func (e *execution) checkFilters(ctx context.Context) error {
 	for _, f := range e.Has {
 		operator, operand := f.split()
@@ -19,24 +19,33 @@ func (e *execution) checkFilters(ctx context.Context) error {
 			continue
 		}
 
-		value := e.firstValue(ctx, f.Column)
-		start, _ := period(operand)
-		switch {
-		case numbers([][]storage.SQLValue{{value}}, 0) && numberOf(operand) == nil && !e.isTime(f.Column):
-			return &storage.SQLError{State: "22P02", Hint: "write it like 1234.5",
-				Message: fmt.Sprintf("%s has numbers, and %.40q is no number", f.Column, operand)}
-		case misread.IsDate(value) && start == "" && !misread.IsDate(operand):
-			return &storage.SQLError{State: "22007", Hint: "write it like 2026-01-31, 2026-01 or 2026",
-				Message: fmt.Sprintf("%s has dates, and %.40q is no date", f.Column, operand)}
+		err := e.checkOperand(ctx, f.Column, operand)
+		if err != nil && e.firstValue(ctx, f.Column, filter{f.Column, "=" + operand}) == nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// firstValue returns the first value of a column before the typed tests, or nil.
-func (e *execution) firstValue(ctx context.Context, label string) storage.SQLValue {
+// checkOperand refuses an operand of another kind than the first value of a column.
+func (e *execution) checkOperand(ctx context.Context, label, operand string) error {
+	value := e.firstValue(ctx, label)
+	start, _ := period(operand)
+	switch {
+	case numbers([][]storage.SQLValue{{value}}, 0) && numberOf(operand) == nil && !e.isTime(label):
+		return &storage.SQLError{State: "22P02", Hint: "write it like 1234.5",
+			Message: fmt.Sprintf("%s has numbers, and %.40q is no number", label, operand)}
+	case misread.IsDate(value) && start == "" && !misread.IsDate(operand):
+		return &storage.SQLError{State: "22007", Hint: "write it like 2026-01-31, 2026-01 or 2026",
+			Message: fmt.Sprintf("%s has dates, and %.40q is no date", label, operand)}
+	}
+	return nil
+}
+
+// firstValue returns the first value of a column, or nil. The tests in has replace the typed ones.
+func (e *execution) firstValue(ctx context.Context, label string, has ...filter) storage.SQLValue {
 	all := *e
-	all.Has = nil
+	all.Has = has
 	all.NotNull = []string{label}
 	column, _ := e.operand(label)
 	st := all.selectFiltered(column)

@@ -133,7 +133,7 @@ func RunSaved(ctx context.Context, session storage.SQLSession, q storage.TeamQue
 	a.postgreSQL = dialect.Translates(session)
 
 	var p page
-	if err := a.describe(ctx, &p); err != nil {
+	if err := a.describeSQL(ctx, &p); err != nil {
 		return err
 	}
 	if p.Writes || !a.selects() {
@@ -141,8 +141,11 @@ func RunSaved(ctx context.Context, session storage.SQLSession, q storage.TeamQue
 	}
 
 	out, _, err := session.Run(ctx, a.statement(0, 0), &exactSink{to: sink})
-	if warned, ok := sink.(*question.WarnedSink); ok {
+	if warned, ok := sink.(*question.WarnedSink); ok && err == nil {
 		warned.Warning = out.Warning
+		if doubt := a.checkFilters(ctx); doubt != nil { // a refusal would stop a stored schedule
+			warned.Warning = doubt.Error()
+		}
 	}
 	return err
 }

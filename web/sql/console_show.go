@@ -274,10 +274,18 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 	return c.shell.Render(w, r, v, web.View{Title: p.Database, Page: c.page, Data: p, Status: status, App: true, Styles: []string{"sql.css"}, Modules: []string{"sql.js", "sql-rows.js", "sql-grid.js"}})
 }
 
-// describe examines the query before it runs. It stores the first statement and its description in
+// describe examines the query and its filters before it runs.
+func (e *execution) describe(ctx context.Context, p *page) error {
+	if err := e.describeSQL(ctx, p); err != nil || e.firstSQL == "" || p.Writes || !e.selects() {
+		return err
+	}
+	return e.checkFilters(ctx)
+}
+
+// describeSQL examines the query without running it. It stores the first statement and its description in
 // e, and in p the parameters and whether any statement writes. It refuses unnamed parameters, and
 // several statements of which none writes.
-func (e *execution) describe(ctx context.Context, p *page) error {
+func (e *execution) describeSQL(ctx context.Context, p *page) error {
 	if strings.TrimSpace(e.SQL) == "" {
 		return nil
 	}
@@ -319,10 +327,7 @@ func (e *execution) describe(ctx context.Context, p *page) error {
 	}
 
 	e.prepareBinding(ctx, e.firstSQL)
-	if err := e.fields(p, names); err != nil || p.Writes || !e.selects() {
-		return err
-	}
-	return e.checkFilters(ctx)
+	return e.fields(p, names)
 }
 
 // writes reports whether a statement needs write mode.

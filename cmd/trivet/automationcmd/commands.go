@@ -36,7 +36,12 @@ func Webhook(c *cli.Invocation) *cobra.Command {
 func Schedule(c *cli.Invocation) *cobra.Command {
 	group := cli.Group("schedule", "Mail the results of saved queries on a schedule")
 	group.AddCommand(
-		cli.Declared(c, automation.SetSchedule, one(printSchedules)),
+		cli.DeclaredWithCheck(c, automation.SetSchedule, one(printSchedules), func(s automation.Schedule) error {
+			if s.Warning != "" {
+				fmt.Fprintln(c.Err, "warning:", s.Warning)
+			}
+			return nil
+		}),
 		cli.Declared(c, automation.ListSchedules, printSchedules),
 		cli.Declared(c, automation.RunSchedule, printRun),
 		cli.Declared(c, automation.RemoveSchedule, cli.PrintRemoved),
@@ -92,9 +97,6 @@ func printSchedules(w io.Writer, list []automation.Schedule) {
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%t\t%s\t%s\n", s.Address, s.Database, s.Name, s.Cron, s.Zone,
 			strings.Join(s.To, ","), s.IfRows, next, cmp.Or(s.Problem, last))
-		if s.Warning != "" {
-			fmt.Fprintln(w, "warning:", s.Warning)
-		}
 	}
 }
 

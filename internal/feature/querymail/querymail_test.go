@@ -140,9 +140,10 @@ func TestReadingOfAChangedQuery(t *testing.T) {
 		{autoLevel - 1, "Old", "UTC", QueryChange{SQL: lastMonth}, "", "upgrade all nodes"},
 		{autoLevel - 1, "Old", "UTC", QueryChange{SQL: "SELECT 1"}, "_zone=UTC", ""},
 		{autoLevel, "Old", "UTC", QueryChange{SQL: "SELECT 1"}, "_zone=UTC", ""},
+		{autoLevel, "Old", "UTC", QueryChange{SQL: "SELECT 2"}, "_zone=UTC", ""},
 		{autoLevel, "Old", "CET", QueryChange{SQL: lastMonth}, "_dialect=auto&_zone=CET", "it runs in auto"},
 		{autoLevel, "Old", "CET", QueryChange{Dialect: "sqlite"}, "_dialect=sqlite&_zone=CET", "only the year"},
-		{autoLevel, "New", "UTC", QueryChange{"SELECT 1", "postgresql"}, "", "choose auto or sqlite"},
+		{autoLevel, "New", "UTC", QueryChange{SQL: "SELECT 1", Dialect: "postgresql"}, "", "choose auto or sqlite"},
 		{autoLevel, "New", "UTC", QueryChange{SQL: "SELECT @name"}, "_dialect=sqlite&_zone=UTC", ""},
 	} {
 		f.SetLevel(step.level)
@@ -157,6 +158,36 @@ func TestReadingOfAChangedQuery(t *testing.T) {
 		if saved.View != step.view || !strings.Contains(complaint, step.complaint) || step.complaint == "" && complaint != "" {
 			t.Errorf("got the view %q and %q, want %+v", saved.View, complaint, step)
 		}
+	}
+}
+
+func TestZoneOfARemovedScheduleIsReplaced(t *testing.T) {
+	f := newFixture(t)
+	for _, step := range []struct {
+		zone string
+		to   QueryChange
+	}{{"CET", QueryChange{SQL: "SELECT 1"}}, {"UTC", QueryChange{SQL: "SELECT 1"}}, {"EET", QueryChange{Zone: "EET"}}} {
+		f.Must(f.Schedules.Remove(t.Context(), f.schedule.Key))
+		f.schedule.Zone = step.zone
+		f.Must(storagetest.ErrorOf(f.service.SetWithQuery(t.Context(), f.schedule, step.to, false)))
+
+		saved, err := f.service.saved(t.Context(), f.schedule.Key)
+		if err != nil || !strings.Contains(saved.View, "_zone="+step.zone) {
+			t.Errorf("got the view %q and %v, want the zone %s", saved.View, err, step.zone)
+		}
+	}
+}
+
+func TestDoubtfulFilterOnlyWarns(t *testing.T) {
+	f := newFixture(t)
+	query, err := f.service.saved(t.Context(), f.schedule.Key)
+	f.Must(err)
+	query.View += "&_has.price=!%3D1x"
+	f.Must(f.SaveTeamQuery(t.Context(), "shop", query))
+	f.later(1, 1)
+
+	if warning, err := f.service.try(t.Context(), f.schedule, query); !strings.Contains(warning, "is no number") {
+		t.Errorf("got %q and %v, want a warning about the filter", warning, err)
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 const autoLevel = 18
 
 // QueryChange changes the saved query of a schedule. An empty field changes nothing.
-type QueryChange struct{ SQL, Dialect string }
+type QueryChange struct{ SQL, Dialect, Zone string }
 
 func (s *Service) database(ctx context.Context, name string) (storage.Database, error) {
 	if name == storage.MailDatabase {
@@ -34,8 +34,8 @@ func (s *Service) hasDialects(ctx context.Context, name string) bool {
 	return err == nil && len(question.Dialects(d)) > 1
 }
 
-// changed returns a saved query after a change. A new text is read as the shell reads it, in the schedule's time
-// zone, unless the query has a dialect and a zone already. A zone that was the schedule's follows that.
+// changed returns a saved query after a change. A new query is read as the shell reads it, in the schedule's time
+// zone. A stored one keeps its dialect, and its zone unless the change names one or it was the schedule's.
 func (s *Service) changed(ctx context.Context, in Schedule, q storage.TeamQuery, to QueryChange) (storage.TeamQuery, error) {
 	if to.Dialect != "" {
 		d, err := s.database(ctx, in.Database)
@@ -44,29 +44,36 @@ func (s *Service) changed(ctx context.Context, in Schedule, q storage.TeamQuery,
 		}
 	}
 
+	preferred, other := dialect.Auto, dialect.SQLite
+	if q.SQL != "" {
+		preferred, other = "", dialect.Auto // without a dialect, it has been read as SQLite's
+	}
 	isNew := to.SQL != "" && to.SQL != q.SQL
-	q.SQL = cmp.Or(to.SQL, q.SQL)
+	if q.SQL = cmp.Or(to.SQL, q.SQL); q.SQL == "" {
+		return q, nil // there is nothing to save
+	}
+
 	r := question.OfSaved(q)
-	if before, err := s.Get(ctx, in.Key); err == nil && before.Zone == r.Zone || isNew && r.Zone == "" {
+	before, err := s.Get(ctx, in.Key)
+	follows := err == nil && before.Zone == r.Zone || err != nil && to.SQL != ""
+	if follows || r.Zone == "" && isNew || r.Zone != "" && to.Zone != "" {
 		r.Zone = in.Zone
 	}
 
 	r.Dialect = cmp.Or(to.Dialect, r.Dialect)
 	if isNew && r.Dialect == "" && s.hasDialects(ctx, in.Database) {
-		r.Dialect = s.dialectOfNew(ctx, in, q)
+		r.Dialect = preferred
+		if !s.understands(ctx, in, q, preferred) && s.understands(ctx, in, q, other) {
+			r.Dialect = other
+		}
 	}
 	return question.Saved(q, r), nil
 }
 
-// dialectOfNew returns auto, unless only SQLite takes a query: scripts that schedule such a query must keep working.
-func (s *Service) dialectOfNew(ctx context.Context, in Schedule, q storage.TeamQuery) string {
-	if s.answer(ctx, in, q, dialect.Auto).err == nil {
-		return dialect.Auto
-	}
-	if a := s.answer(ctx, in, q, dialect.SQLite); a.err == nil && a.warning == "" {
-		return dialect.SQLite
-	}
-	return dialect.Auto
+// understands reports whether a dialect answers a query without an error or a warning.
+func (s *Service) understands(ctx context.Context, in Schedule, q storage.TeamQuery, name string) bool {
+	a := s.answer(ctx, in, q, name)
+	return a.err == nil && a.warning == ""
 }
 
 // forOlderNodes returns a query that nodes without the dialect auto answer alike, or fails.
