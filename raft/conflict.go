@@ -20,12 +20,19 @@ func (n *Node) Diverged() error {
 	return nil
 }
 
+// loadAppliedEarlier asks a state that consists of several files for its newest entry. Applied is the oldest.
+func (n *Node) loadAppliedEarlier(sm StateMachine) {
+	if files, ok := sm.(interface{ Newest() uint64 }); ok && n.states.damaged() == nil {
+		n.appliedEarlier = min(files.Newest(), n.log.last.Load())
+	}
+}
+
 // history returns this node's history.
 func (n *Node) history() history {
 	mark := n.log.markers.last()
 	committed := mark.Index
 	// A state from another node can be ahead of the log, whose entries there may be uncommitted ones.
-	if applied := n.applier.applied.Load(); applied > mark.State {
+	if applied := max(n.applier.applied.Load(), n.appliedEarlier); applied > mark.State {
 		committed = max(committed, applied)
 	}
 
@@ -56,8 +63,13 @@ func (n *Node) compareHistory(id []byte, term uint64, theirs history) error {
 // checkLeader ends this node's part in the cluster if a leader's history conflicts with its own.
 func (n *Node) checkLeader(id []byte, term uint64, theirs history) error {
 	conflict := n.compareHistory(id, term, theirs)
-	if conflict == nil {
+	if conflict == nil || term < n.raft.CurrentTerm() { // the library refuses and deposes a stale leader
 		return nil
+	}
+
+	// Of two leaders in one term, the one without a majority steps down, and then stops.
+	if _, leader := n.raft.LeaderWithID(); term == n.raft.CurrentTerm() && leader != "" && string(leader) != string(id) {
+		return conflict
 	}
 
 	n.diverge(conflict)

@@ -37,7 +37,7 @@ func (f *faults) set(part string, err error) {
 	defer f.mu.Unlock()
 
 	if f.current[part] == nil {
-		f.logger.Error("node has a fault and refuses work until it clears", "part", part, "error", err)
+		f.logger.Error("node has a fault and refuses work", "part", part, "error", err)
 	}
 	if part != partAppend && !f.blocking() {
 		close(f.stuck)

@@ -58,9 +58,10 @@ type Node struct {
 	caughtUp      atomic.Bool     // everything committed at the start is applied
 	// settledTerm is the latest term in which this node, as leader, has applied all entries of
 	// earlier terms.
-	settledTerm atomic.Uint64
-	leaderCalls atomic.Uint64
-	diverged    atomic.Pointer[error]
+	settledTerm    atomic.Uint64
+	leaderCalls    atomic.Uint64
+	diverged       atomic.Pointer[error]
+	appliedEarlier uint64 // the last entry of the log that an earlier process is known to have applied
 
 	inflightMu sync.Mutex    // protects inflight and closing
 	inflight   int           // futures the library has yet to answer
@@ -163,6 +164,9 @@ func (n *Node) Fault() error { return n.faults.get() }
 // was committed when it started. Otherwise it returns the reason.
 func (n *Node) Ready() error {
 	const op = "ready"
+	if n.Diverged() != nil && n.members.removed.Load() {
+		return &Error{Op: op, Kind: ErrRemoved, Hint: hintRemoved}
+	}
 	if err := n.checkAccepting(op); err != nil {
 		return err
 	}

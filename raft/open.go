@@ -157,6 +157,7 @@ func open(cfg Config, sm StateMachine, lock *os.File) (*Node, error) {
 		err = n.reconcile(sm.Applied())
 	}
 	if err == nil {
+		n.loadAppliedEarlier(sm)
 		err = errors.Join(n.log.loadHistory(), n.loadConflict(), n.copy.load())
 	}
 	if err == nil {

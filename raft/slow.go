@@ -12,6 +12,8 @@ const (
 	appendSamples = 5
 	slowAppend    = 100 * time.Millisecond
 	slowFor       = 3 * time.Second
+	// slowMemory is how long an idle disk still counts as slow. It is shorter than the rounds before an alert.
+	slowMemory = 90 * time.Second
 	// byteTime is deducted from an append for each of its bytes, so that large mail makes no disk slow: 20 MB/s.
 	byteTime = 50 * time.Nanosecond
 	// muchFaster is the factor by which a voter's disk must beat a slow leader's.
@@ -38,6 +40,7 @@ type appendTimes struct {
 	count     int
 	slowSince time.Time // the start of the current run of slow appends, or zero
 	lasting   bool      // that run has lasted for slowFor
+	last      time.Time
 }
 
 func (a *appendTimes) note(began, ended time.Time, bytes int64) {
@@ -47,6 +50,7 @@ func (a *appendTimes) note(began, ended time.Time, bytes int64) {
 	took := max(ended.Sub(began)-time.Duration(bytes)*byteTime, time.Microsecond)
 	a.took[a.count%appendSamples] = took
 	a.count++
+	a.last = ended
 
 	if took < slowAppend {
 		a.slowSince = time.Time{}
@@ -63,7 +67,7 @@ func (a *appendTimes) speed() (s diskSpeed) {
 	if a.count >= appendSamples {
 		s.Slowest = slices.Max(a.took[:])
 	}
-	if fastest := slices.Min(a.took[:]); a.lasting && fastest >= slowAppend {
+	if fastest := slices.Min(a.took[:]); a.lasting && fastest >= slowAppend && time.Since(a.last) < slowMemory {
 		s.Slow = fastest
 	}
 	return s

@@ -31,6 +31,7 @@ func (s stateMachine) Apply(entries []raft.Entry) ([][]byte, error) {
 }
 
 func (s stateMachine) Applied() uint64                             { return s.machine.Applied() }
+func (s stateMachine) Newest() uint64                              { return s.machine.Newest() }
 func (s stateMachine) Persist(ctx context.Context) (uint64, error) { return s.machine.Persist(ctx) }
 func (s stateMachine) Restore(r io.Reader) error                   { return s.machine.Restore(r) }
 

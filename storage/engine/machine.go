@@ -99,6 +99,14 @@ func (m *Machine) use(f *files) error {
 // Applied returns the index of the last command that the files contain.
 func (m *Machine) Applied() uint64 { return m.applied.Load() }
 
+// Newest returns the index of the last command in mail.db. After a start, it is above Applied until the log
+// has been replayed, because a file that a command does not change keeps its index.
+func (m *Machine) Newest() uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mailApplied
+}
+
 // Apply applies entries in log order and returns an answer for each, or nil for an entry that the
 // files already contain. An error is a fault of this node: a full or failing disk, a damaged file,
 // or a command from a newer release. Nothing after Applied has then taken effect, and the caller
