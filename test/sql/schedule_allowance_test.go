@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// This file names the differences from PostgreSQL that a schedule may show.
+// This file names the differences from PostgreSQL that a schedule may show. Where one allows other rows,
+// [comparison.isRight] checks them.
 
 func (c *comparison) timesSent(part string) (count int) {
 	for _, s := range slices.Concat(c.sent[:]...) {
@@ -48,7 +49,7 @@ func (c *comparison) allowance(session int, waiters []int) string {
 		return "of a lock and a violation, the other is noticed first"
 	case !isRefusal(got) && got != stillWaits && slices.ContainsFunc(waiters, c.waitsWithRows):
 		return "a waiter's rows give way to those that it waits for"
-	case !isRefusal(got) && got != stillWaits && c.peerLocksMore(want):
+	case !isRefusal(got) && got != stillWaits && c.peerLocksMore(sql, got, want):
 		return "PostgreSQL locks more than it documents"
 	case want == stillWaits && (got == "COMMIT" || resumed && !isRefusal(got)) && strings.Contains(c.rows, "seat"),
 		want == stillWaits && got == "error 23505" && sql == "COMMIT" && c.hasDuplicateAnyway(session):
@@ -228,12 +229,15 @@ func (c *comparison) cartsReferredTo(session int) (carts []string) {
 // peerLocksMore reports whether a result of PostgreSQL may come from a needless lock. It locks the parent of a row
 // that is updated twice, keeps waiters of a function's block after ROLLBACK TO, and takes an update of a row that
 // was locked FOR UPDATE for a change of its key.
-func (c *comparison) peerLocksMore(want string) bool {
+func (c *comparison) peerLocksMore(sql, got, want string) bool {
 	updatesTwice := func(sent []sentStatement) bool {
 		return strings.Count(fmt.Sprint(sent), "UPDATE line")+strings.Count(fmt.Sprint(sent), "UPDATE late") > 1
 	}
 
-	return slices.ContainsFunc(c.sent[:], updatesTwice) ||
+	isMissing := func(row string) bool { return strings.HasPrefix(row, "[") && !strings.Contains(got, row) }
+	skipsMore := strings.Contains(sql, "SKIP LOCKED") && !slices.ContainsFunc(strings.SplitAfter(want, "]"), isMissing)
+
+	return slices.ContainsFunc(c.sent[:], updatesTwice) && (want == stillWaits || want == "error 40001" || skipsMore) ||
 		want == stillWaits && c.timesSent("try_lock") > 0 && c.timesSent("ROLLBACK TO") > 0 ||
 		want == "error 40001" && c.timesSent("UPDATE cart") > 0 && c.timesSent("FOR UPDATE") > 0
 }

@@ -3,6 +3,7 @@ package sql
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -61,10 +62,29 @@ func TestSchedulesBesidePostgreSQL(t *testing.T) {
 		tally[ending]++
 	}
 	t.Logf("of %d schedules: %v", count, tally)
-	if tally[sameThroughout] < count*2/3 {
-		t.Errorf("%d of %d schedules were the same throughout, want two thirds", tally[sameThroughout], count)
+
+	delete(tally, sameThroughout)
+	for ending, got := range tally {
+		usual := float64(count) * cmp.Or(usualShares[ending], rareShare) / 100
+		if most := int(2 + usual + 5*math.Sqrt(usual)); got > most { // five standard deviations
+			t.Errorf("%s: got %d of %d schedules, want at most %d", ending, got, count, most)
+		}
 	}
 }
+
+// usualShares has the percentages of schedules that end in each allowance. The others stay below rareShare.
+var usualShares = map[string]float64{
+	"serializable transactions fail at other points":                                    8,
+	"the schema is that of the snapshot":                                                1.3,
+	"several waiters resume in another order":                                           1.3,
+	"of a lock and a violation, the other is noticed first":                             0.9,
+	"keys are checked against the snapshot, and deferred ones against the present rows": 0.9,
+	"a statement starts again after a wait":                                             0.7,
+	"plain readers take no lock":                                                        0.6,
+	"PostgreSQL locks more than it documents":                                           0.5,
+}
+
+const rareShare = 0.3
 
 // newPeerGroup connects to a new database of PostgreSQL, which then visits rows in the order of their keys.
 func newPeerGroup(t *testing.T, peer postgres.Server, name string) *sessionGroup {
@@ -83,7 +103,7 @@ func newPeerGroup(t *testing.T, peer postgres.Server, name string) *sessionGroup
 }
 
 // comparison is the run of one schedule. After an allowed difference Trivet finishes it alone, and must
-// still keep the constraints and be serializable.
+// still keep the constraints, lose no committed write and be serializable.
 type comparison struct {
 	*schedule
 	t            *testing.T
@@ -93,6 +113,7 @@ type comparison struct {
 	ending  string // sameThroughout, or the reason for the first difference
 	sent    [maxSessions][]sentStatement
 	history []string
+	allowed []allowedAnswer
 }
 
 // sentStatement is a statement with Trivet's result.
@@ -153,6 +174,7 @@ func (c *comparison) step(session int, sql string) {
 		}
 		c.ending = c.allowance(i, waiters)
 		if c.ending != "" {
+			c.noteAnswers(running, waiters)
 			return
 		}
 	}
@@ -179,35 +201,24 @@ func (c *comparison) checkRows() {
 		}
 		return
 	}
-	if slices.ContainsFunc(c.levels, func(level string) bool { return level != serializable }) {
-		return
-	}
 
-	var committed []int
-	for session := range c.levels {
-		if c.last(session).result == "COMMIT" {
-			committed = append(committed, session)
+	for _, a := range c.allowed {
+		if !c.isRight(a) {
+			c.fail("%s, but no order of the commits gives %v", c.ending, a.sent[len(a.sent)-1])
 		}
 	}
-	if !c.hasSerialOrder(nil, committed, got) {
+	if !c.addsUp(got) {
+		c.fail("%s, but no order of the committed writes gives their results and the rows %s", c.ending, got)
+	}
+
+	isSerial := func(order []int) bool {
+		c.theirs.must(c.reset)
+		return !slices.ContainsFunc(order, c.differsAlone) && c.theirs.must(c.rows) == got
+	}
+	isWeaker := func(level string) bool { return level != serializable }
+	if !slices.ContainsFunc(c.levels, isWeaker) && !inSomeOrder(nil, c.committed(), isSerial) {
 		c.fail("no serial order gives these results and the rows %s", got)
 	}
-}
-
-// hasSerialOrder reports whether PostgreSQL gives Trivet's results and rows when it runs the transactions
-// one after the other: those of first, and then the others in some order.
-func (c *comparison) hasSerialOrder(first, others []int, rows string) bool {
-	if len(others) == 0 {
-		c.theirs.must(c.reset)
-		return !slices.ContainsFunc(first, c.differsAlone) && c.theirs.must(c.rows) == rows
-	}
-
-	for i := range others {
-		if c.hasSerialOrder(slices.Concat(first, others[i:i+1]), slices.Concat(others[:i], others[i+1:]), rows) {
-			return true
-		}
-	}
-	return false
 }
 
 // differsAlone runs a session's transaction on PostgreSQL, and reports whether a result differs from Trivet's.
