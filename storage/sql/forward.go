@@ -101,7 +101,7 @@ func (h *host) defaultBarrier() func(context.Context) error {
 			return err
 		}
 
-		if name == "" && h.Forwards() {
+		if _, leads := h.store.executor.Cluster().Term(); name == "" && (!leads || h.Forwards()) {
 			name, err = h.store.dialectOf(ctx, h.id, h.store.engine.Machine().Applied())
 		}
 		if err != nil || name != dialect.PostgreSQL {
