@@ -154,7 +154,7 @@ var growth = map[string]func(Args) int{
 		text, template := len(a.Text(0)), a.Text(2)
 		matches := min(text, maxWork/(text+1)) + 2
 		return matchState(a.Text(1), a.Text(3)) + matches*(128+32*strings.Count(a.Text(1), "(")) +
-			built(text*(1+strings.Count(template, `\`))+matches*len(template))
+			built(text*(1+strings.Count(template, `\`))+(text+2)*len(template))
 	},
 }
 
