@@ -48,7 +48,10 @@ func savedFile(r *rand.Rand) (statement, file string) {
 		}
 		file += strings.Join(row, delimiter) + rarely(end, "\n", "\r\n", "\r", end+end, delimiter+end)
 	}
-	return "COPY t (" + columns + ") FROM STDIN (" + options + ")", rarely(file, strings.TrimSuffix(file, end))
+	if !strings.HasSuffix(file, `\.`+end) { // Trivet also takes that end marker without a line end
+		file = rarely(file, strings.TrimSuffix(file, end))
+	}
+	return "COPY t (" + columns + ") FROM STDIN (" + options + ")", file
 }
 
 // TestCopyBesidePostgreSQL wants the same rows from a file, or an error from both. Trivet may also refuse an end
@@ -93,5 +96,5 @@ func load(t *testing.T, conn *pgconn.PgConn, statement, file string) (string, er
 	if err != nil {
 		return "class " + sqlscript.Failure(err).State()[:2], err
 	}
-	return fmt.Sprint(tag, rowsOf(t, conn, "SELECT a, a IS NULL, b, b IS NULL FROM t")), nil
+	return fmt.Sprint(tag, rowsOf(t, conn, `SELECT a, a IS NULL, b, b IS NULL FROM t ORDER BY a COLLATE "C", b COLLATE "C"`)), nil
 }
