@@ -34,7 +34,12 @@ type Message struct {
 // mail adds a scheduling message (RFC 6047) to the transaction.
 func (t *transaction) mail(envelope Message, c itip.Mail) error {
 	a, from := envelope.Account, envelope.From
-	if t.Identify(from) != a.Address {
+	switch to, err := t.cfg.Store.Resolve(t.ctx, from); {
+	case err != nil && storage.KindOf(err) != storage.KindInvalid:
+		return err
+	case to.Route.Masked():
+		a.Name = ""
+	case t.Identify(from) != a.Address:
 		from = a.Address
 	}
 	c.DescribeZones()

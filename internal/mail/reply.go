@@ -26,7 +26,7 @@ type participant struct {
 	message.Address
 	identity *Identity // to which it leads, if the user may send as the address
 	self     bool      // it reaches nobody else
-	closed   bool      // it is a masked address that is off or removed
+	closed   bool      // it is a masked address that is off, removed, or only forwarded to the user
 }
 
 func isSelf(p participant) bool { return p.self }
@@ -138,7 +138,9 @@ func (all Identities) participant(a message.Address, to storage.Recipient) parti
 			return participant{Address: a, identity: &i, self: sendas.IsPersonal(to, i.Account.ID)}
 		}
 	}
-	return participant{Address: a, closed: to.Route.Masked() && !to.Known()}
+
+	forwarded := slices.ContainsFunc(to.Accounts, func(a storage.Account) bool { return all.Of(a.ID) != nil })
+	return participant{Address: a, closed: to.Route.Masked() && (forwarded || !to.Known())}
 }
 
 // IdentityFor returns the identity of an address. One that is not listed, as with a +detail, has the name

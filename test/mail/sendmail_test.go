@@ -51,7 +51,7 @@ func TestProgramsDeliverThroughSendmail(t *testing.T) {
 	m, reader := newMachine(c.Nodes[1]), c.Nodes[2]
 
 	m.shell(`echo degraded | mail.mailutils -E "set sendmail=sendmail://$PWD/sendmail" -s RAID root`, 0)
-	reader.Arrives(admin, "Subject: RAID", "degraded")
+	m.Has(reader.Arrives(admin, "Subject: RAID", "degraded"), "!Reply-To")
 
 	m.shell(`php -d "sendmail_path=$PWD/sendmail -t -i" -r 'exit((int)!mail("`+ann+`", "Order", "one\n.\ntwo", "Bcc: root"));'`, 0)
 	m.Has(reader.Arrives(ann, "Subject: Order"), "one\r\n.\r\ntwo", "!Bcc")

@@ -72,3 +72,18 @@ func TestInvitationEnds(t *testing.T) {
 	n.Later(2 * time.Hour)
 	n.Has(guest.Get(link), "410 Gone")
 }
+
+func TestInvitationAsksForTheSecondFactor(t *testing.T) {
+	t.Parallel()
+	const ann = "ann@" + domain
+	n := harness.Office{Node: harness.StartCluster(t, 1, harness.ClusterOptions{More: []string{"https"}}, "ann").Nodes[0]}
+	owner, guest := n.Visitor(ann), n.Visitor("")
+	_, key, _ := strings.Cut(owner.Post("/account/security/totp/new", "current="+password), `id="totp-secret">`)
+	key, _, _ = strings.Cut(strings.ReplaceAll(key, " ", ""), "<")
+	owner.Post("/account/security/totp", "code="+harness.TOTPCode(t, key, 0))
+
+	link := invitationLink.FindString(n.Run("account invite " + ann))
+	n.Has(guest.Post(link, "address="+ann+"&password="+chosen+"&again="+chosen), "/login/second")
+	n.Has(guest.Get("/account"), `action="/login"`)
+	n.Has(n.IMAP(ann, chosen), " NO ")
+}

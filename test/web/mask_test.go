@@ -2,6 +2,7 @@ package web
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -54,7 +55,8 @@ func TestBrowserShopLearnsNoAccount(t *testing.T) {
 	n.MustReceive(shop, mask, "your-invoice", "")
 	n.Arrives("heir@"+domain, "your-invoice")
 
-	for _, step := range []string{"mask set " + mask + " --off", "mask remove " + mask, "domain rename " + domain + " new.example"} {
+	for _, step := range []string{"mask set " + mask + " --off", "mask remove " + mask, "route set " + domain + " mx.shop.example --share --tls none",
+		"domain rename " + domain + " new.example"} {
 		n.Run(step)
 		for _, address := range []string{mask, strings.ToUpper(strings.Replace(mask, "@", "+x@", 1))} {
 			n.Has(fmt.Sprint(step, n.Inbound(shop, address, harness.PlainMessage(shop, address, "offer"))), "550")
@@ -62,4 +64,35 @@ func TestBrowserShopLearnsNoAccount(t *testing.T) {
 		n.Refuses("account add "+mask, "masked address")
 	}
 	c.Agree()
+}
+
+func TestOtherAnswersKeepTheMask(t *testing.T) {
+	t.Parallel()
+	const owner = "zelda@a.example"
+	n := harness.NewOffice(t, owner, "shop@b.example", staff("bob"))
+	n.Run("policy set masked-addresses 1")
+	n.Run("account set " + owner + " --name Zelda")
+	mask := n.Value(n.Run("mask add "+owner), "address")
+	zelda := n.Visitor(owner)
+
+	// A blind copy beside another recipient, whose event has no guests.
+	invite := func(uid string) (ref string) {
+		raw := "From: shop@b.example|Subject: " + uid + "|Content-Type: text/calendar; method=REQUEST||BEGIN:VCALENDAR|VERSION:2.0|" +
+			"METHOD:REQUEST|BEGIN:VEVENT|UID:" + uid + "|DTSTAMP:20260101T100000Z|DTSTART:20900101T100000Z|SUMMARY:" + uid +
+			"|ORGANIZER:mailto:desk@shop.example|END:VEVENT|END:VCALENDAR|"
+		_, err := n.Submit("shop@b.example", []byte(strings.ReplaceAll(raw, "|", "\r\n")), [2]string{}, mask, staff("bob"))
+		n.Must(err)
+		n.Has(n.Arrives(owner, uid), "!zelda")
+		n.Has(n.Arrives(staff("bob"), uid), "!"+mask)
+		return regexp.MustCompile(`name="sel" value="([^"]+)`).FindStringSubmatch(zelda.Get("/mail"))[1]
+	}
+	fitting, sale := invite("fitting"), invite("sale")
+
+	n.Has(zelda.Get("/mail/compose?mailto=off@shop.example&about="+fitting), `selected data-signature="">`+mask)
+	n.Has(zelda.Post("/mail/invitation", "do=accepted&sel="+fitting), "200 OK")
+	answer := n.IMAP(owner, password, "SELECT Drafts", "UID FETCH 1:* BODY[]", "SELECT Sent", "UID FETCH 1:* BODY[]")
+	n.Has(strings.ToLower(answer), "from: <"+mask, "!zelda")
+
+	n.Run("mask set " + mask + " --off")
+	n.Has(zelda.Post("/mail/invitation", "do=declined&sel="+sale), "would reveal your account")
 }

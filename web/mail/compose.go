@@ -124,11 +124,7 @@ func (m *composer) compose(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	case q.Get("forward") != "":
 		c, err = m.forwardForm(r, v, identities)
 	default:
-		from := identity{identities[0]}
-		c = &composeForm{draft: &draft{To: q.Get("to"), Subject: q.Get("subject")}}
-		c.Text = from.signatureText()
-		c.applyMailto(q.Get("mailto"))
-		c.setSender(from)
+		c, err = m.newForm(r, v, identities)
 	}
 	if err != nil {
 		return err
@@ -137,6 +133,30 @@ func (m *composer) compose(w http.ResponseWriter, r *http.Request, v *web.Visit)
 		return redirect(w, r, c.Path())
 	}
 	return m.showForm(w, r, v, c, http.StatusOK)
+}
+
+// newForm begins a message. One about another, such as a request to unsubscribe, has the author of a reply.
+func (m *composer) newForm(r *http.Request, v *web.Visit, identities service.Identities) (*composeForm, error) {
+	q, from := r.URL.Query(), identity{identities[0]}
+	if q.Has("about") {
+		source, err := m.user(v).Open(r.Context(), parseRef(q.Get("about")))
+		if err != nil {
+			return nil, err
+		}
+		defer source.Close()
+
+		reply, err := m.user(v).Reply(r.Context(), source, identities)
+		if err != nil {
+			return nil, err
+		}
+		from.Identity = reply.From
+	}
+
+	c := &composeForm{draft: &draft{To: q.Get("to"), Subject: q.Get("subject")}}
+	c.Text = from.signatureText()
+	c.applyMailto(q.Get("mailto"))
+	c.setSender(from)
+	return c, nil
 }
 
 // editDraft shows the form for a stored draft. A draft that is about to be sent is recalled, so

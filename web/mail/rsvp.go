@@ -24,7 +24,8 @@ type rsvp struct {
 	source     *service.Content
 	invitation *invitation
 	own        service.Identities
-	outboxID   int64 // outbox entry of the reply to the organizer, or 0
+	author     service.Identity // from which the message would be answered
+	outboxID   int64            // outbox entry of the reply to the organizer, or 0
 }
 
 // answerInvitation records the visitor's answer in their calendar, and tells the organizer.
@@ -55,12 +56,26 @@ func (m *composer) answerInvitation(w http.ResponseWriter, r *http.Request, v *w
 	if !a.invitation.CanAnswer {
 		return web.ErrNotFound
 	}
+	if err := a.findAuthor(ctx, identities); err != nil {
+		return err
+	}
 	a.invitation.Answer = answer
 	result, err := a.answer(ctx)
 	if err != nil {
 		return err
 	}
 	return redirect(w, r, result.addTo(backPath(r)))
+}
+
+// findAuthor also makes a masked address a guest, because the calendar would otherwise add the account.
+func (a *rsvp) findAuthor(ctx context.Context, identities service.Identities) error {
+	reply, err := a.user(a.visit).Reply(ctx, a.source, identities)
+	if a.author = reply.From; a.author.Masked && a.invitation.ownGuest(service.Identities{a.author}) == nil {
+		for _, e := range a.invitation.Calendar.Events() {
+			e.Invite(a.author.From())
+		}
+	}
+	return err
 }
 
 // applyInvitation makes the visitor's calendar follow a message, or declines a proposed time.
@@ -139,6 +154,9 @@ func (a *rsvp) answerByMailOnly(ctx context.Context) (actionResult, error) {
 	if g := i.ownGuest(a.own); g != nil {
 		from.Address = g.Address // the address that was invited
 	}
+	if a.author.Masked {
+		from = a.author.From()
+	}
 	reply := i.Reply(calendar.Attendee{Address: from, Status: i.Answer}, a.now())
 	err := a.submitReply(ctx, from.Address, reply, answerMarks[i.Answer])
 	return actionResult{Action: "sent", OutboxID: a.outboxID}, err
@@ -153,6 +171,11 @@ func (a *rsvp) submitReply(ctx context.Context, from, reply string, mark service
 	d := &draft{From: mail.Address{Name: i.party.Name, Address: from}, To: i.Host.Typed(),
 		Subject: v.T("mail.answer-"+i.Answer, i.Summary), calendar: reply,
 		InReplyTo: a.source.ParseEnvelope().MessageID, References: a.source.ReplyReferences()}
+	if a.author.Masked {
+		if d.From = a.author.From(); !strings.EqualFold(from, d.From.Address) {
+			return web.Refusal(storage.KindInvalid, "mask.would-reveal")
+		}
+	}
 	d.Text = d.Subject + "\n" + i.When + "\n"
 	if problem := a.checkEnvelope(ctx, v, d).text; problem != "" {
 		return &storage.Error{Kind: storage.KindInvalid, Err: web.Verbatim(problem)}

@@ -27,7 +27,7 @@ func loginOf(uid uint32) string {
 
 // send delivers a message of a Unix user. It returns a note if the message has another author than was asked for.
 func (s *Server) send(ctx context.Context, login string, e Envelope, content io.Reader) (note string, err error) {
-	p := submit.Program{Login: login, Name: e.Name, From: e.From,
+	p := submit.Program{Login: login, Name: e.Name, From: e.From, IsMachine: s.isMachine,
 		Outside: s.Outside() != "none" && slices.Contains(strings.Split(s.Outside(), ","), login)}
 	if p.Domain, err = s.homeDomain(ctx); err != nil {
 		return "", err
@@ -47,8 +47,8 @@ func (s *Server) send(ctx context.Context, login string, e Envelope, content io.
 	slices.Sort(to)
 
 	replaced, err := s.Submitter().SendFor(ctx, p, slices.Compact(to), content)
-	if _, domain, _ := strings.Cut(replaced, "@"); replaced != "" && !s.isMachine(domain) {
-		note = "sent as " + p.Address + ", with " + replaced + " in Reply-To; to send as an account, log in by SMTP"
+	if replaced != "" {
+		note = "sent as " + p.Address + ", with " + replaced + " in Reply-To; give the first as the sender, or log in by SMTP"
 	}
 	return note, err
 }
@@ -91,7 +91,11 @@ func (s *Server) expand(ctx context.Context, written, home string) ([]string, er
 	isRoot := strings.EqualFold(name, "root")
 	nobodys := to.Local && !to.Route.Assigned()
 	if isRoot && (nobodys || s.isMachine(domain)) || nobodys && s.isMachine(domain) && isUnixUser(name) {
-		return s.administrators(ctx)
+		addresses, err := s.administrators(ctx)
+		if to.Route.Assigned() { // such as an alias root@ for a pager
+			addresses = append(addresses, address)
+		}
+		return addresses, err
 	}
 	return []string{address}, nil
 }

@@ -154,7 +154,7 @@ func (t *Transaction) delivery(
 	d.Trail = t.trail(m, c)
 	if c.edit != "" {
 		d.Trail.To = t.writtenRecipients()
-		if !slices.Equal(message.AllHeaders(c.header, "From"), message.AllHeaders(m.header, "From")) {
+		if c.header != nil && !slices.Equal(message.AllHeaders(c.header, "From"), message.AllHeaders(m.header, "From")) {
 			d.Proved = ""
 		}
 	}

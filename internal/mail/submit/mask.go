@@ -3,6 +3,7 @@ package submit
 import (
 	"context"
 	"slices"
+	"strconv"
 
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/route"
@@ -37,4 +38,28 @@ func (t *Transaction) keepMask(ctx context.Context, h *parsedHeader) error {
 		t.sender.Path = author
 	}
 	return nil
+}
+
+// maskedCopies moves each account behind a masked address from c to a copy of its own. That names the address,
+// so that even a blind copy is answered from it, and does not name the account.
+func (t *Transaction) maskedCopies(c *messageCopy) (all []messageCopy) {
+	if !t.hasMask() {
+		return nil
+	}
+
+	for _, account := range slices.Compact(slices.Sorted(slices.Values(c.accounts))) {
+		if !t.hides(account) {
+			continue
+		}
+
+		own := messageCopy{sender: c.sender, accounts: []int64{account}, edit: " masked for " + strconv.FormatInt(account, 10)}
+		for _, written := range t.writtenFor(account) {
+			own.addressee = append(own.addressee, "X-Original-To: "+written+crlf...)
+		}
+		all = append(all, own)
+	}
+
+	c.accounts = slices.DeleteFunc(c.accounts, t.hides)
+	c.addressee = nil
+	return all
 }

@@ -1,14 +1,17 @@
 package submit
 
 import (
+	"cmp"
 	"context"
 	"io"
+	"net/mail"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/envelope"
+	"trivet/storage/message"
 )
 
 // Program is a program on this machine that sends mail. It has not logged in, so groups and forwards treat it
@@ -21,6 +24,8 @@ type Program struct {
 	Outside bool
 	// Name and From make the author of a message that has none. Either may be empty.
 	Name, From string
+	// IsMachine reports whether a domain is a name of this machine.
+	IsMachine func(domain string) bool
 
 	replaced string
 }
@@ -76,6 +81,10 @@ func (t *Transaction) repairForProgram(ctx context.Context, m *Message) error {
 	author := h.from[0]
 	switch {
 	case len(h.from) == 1 && strings.EqualFold(author, p.Address):
+	case len(h.from) == 1 && author == p.Login+"@"+textutil.DomainOf(author) && p.IsMachine(textutil.DomainOf(author)):
+		name := cmp.Or(h.mailbox("From"), new(mail.Address)).Name
+		m.header = slices.Concat(newField("From", formatMailbox(shortName(name), p.Address)).Raw,
+			message.WithoutFields(m.header, func(f message.Field) bool { return f.Is("From") }))
 	case len(h.from) == 1 && p.Outside && t.service.isUnassigned(ctx, author):
 		p.Domain = strings.ToLower(textutil.DomainOf(author))
 	default:

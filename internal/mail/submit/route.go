@@ -48,7 +48,7 @@ type messageCopy struct {
 	written     []string            // the addresses that have led to the copy for a group or a redirect
 	submission  *storage.Submission // counts the copy against an account's hourly limit
 	scripted    bool                // a script has added the copy
-	edit        string              // distinguishes a copy whose header a script has edited from its original
+	edit        string              // distinguishes from its original a copy for one account, such as one that its script has edited
 }
 
 func (c *messageCopy) isEmpty() bool { return len(c.accounts)+len(c.external)+len(c.missing) == 0 }
@@ -162,10 +162,11 @@ func (t *Transaction) copies(ctx context.Context, m *Message) ([]messageCopy, er
 
 	sorted := t.sortedRecipients()
 	original, originalErr := t.original(ctx, m)
+	masked := t.maskedCopies(&original)
 	forwards, forwardsErr := r.forwards(ctx, sorted)
 	forGroups, groupsErr := r.toGroups(ctx, sorted)
 
-	all := slices.Concat([]messageCopy{original}, forwards, []messageCopy{r.toPrimary(sorted), r.toShared(sorted)}, forGroups, failed)
+	all := slices.Concat([]messageCopy{original}, masked, forwards, []messageCopy{r.toPrimary(sorted), r.toShared(sorted)}, forGroups, failed)
 	return withoutEmpty(all), cmp.Or(originalErr, forwardsErr, groupsErr)
 }
 
