@@ -123,8 +123,8 @@ func (t *transaction) isInvitation(c *calendar.Calendar, who string) bool {
 	return organizer != "" && organizer != who && t.invites(c, who)
 }
 
-// restOf returns the collection for the personal objects of another. It has the same shares, so that colleagues
-// see what they saw.
+// restOf returns the collection for the personal objects of another. Colleagues see there what they saw, but
+// cannot add to it.
 func (u *User) restOf(ctx context.Context, c Collection) (rest Collection, _ error) {
 	all, listErr := u.store.List(ctx, u.Account.ID)
 	shares, err := u.store.Shares(ctx, c.ID)
@@ -132,14 +132,16 @@ func (u *User) restOf(ctx context.Context, c Collection) (rest Collection, _ err
 		return rest, err
 	}
 
-	slug := fmt.Sprint(keptSlug, c.ID)
+	slug, properties := fmt.Sprint(keptSlug, c.ID), u.inherited(c)
+	properties[collection.PropertyName] = cmp.Or(u.Account.Name, u.Account.Address)
 	if i := slices.IndexFunc(all, func(c Collection) bool { return c.Slug == slug && c.Access == collection.Own }); i >= 0 {
 		rest = all[i]
-	} else if rest, err = u.store.Create(ctx, collection.Creation{Owner: c.Owner, Kind: c.Kind, Slug: slug, Properties: u.inherited(c)}); err != nil {
+	} else if rest, err = u.store.Create(ctx, collection.Creation{Owner: c.Owner, Kind: c.Kind, Slug: slug, Properties: properties}); err != nil {
 		return rest, err
 	}
 
 	for _, s := range shares {
+		s.Access = min(s.Access, collection.Read)
 		err = cmp.Or(err, u.store.SetShare(ctx, rest.ID, s))
 	}
 	return rest, err
@@ -153,35 +155,54 @@ func (t *transaction) takeOver(m Meeting, leaver, successor storage.Account) err
 		return err
 	}
 
-	var taken *calendar.Calendar
-	others := slices.DeleteFunc(copies, func(at placed) bool { return at.in.Owner == successor.ID })
-	for _, at := range append(own, others...) {
-		object := Parsed(at.Object)
-		switch {
-		case t.Organizer(object) != leaver.Address:
-			continue
-		case at.ID == m.ID:
-			taken = object
-		case at.in.Owner == successor.ID: // the successor was a guest
-			t.delete(at)
-			continue
-		}
-
-		t.replaceOrganizer(object, leaver, successor)
-		if err := t.put(at, object.Bytes(), false); err != nil {
-			return err
-		}
-	}
-
-	if taken == nil {
+	own = slices.DeleteFunc(own, func(at placed) bool { return !t.isBy(at.Object, leaver.Address) })
+	i := slices.IndexFunc(own, func(at placed) bool { return at.ID == m.ID })
+	if i < 0 {
 		return collection.ErrConflict
 	}
+
+	taken := Parsed(own[i].Object)
+	home := t.mergeGuestCopies(own[i], taken, slices.Concat(own[:i], own[i+1:]))
+	t.replaceOrganizer(taken, leaver, successor)
+	err = t.put(home, taken.Bytes(), false)
+
+	for _, at := range copies {
+		if object := Parsed(at.Object); err == nil && at.in.Owner != successor.ID {
+			t.replaceOrganizer(object, leaver, successor)
+			err = t.put(at, object.Bytes(), false)
+		}
+	}
+	if err != nil {
+		return err
+	}
 	return t.introduce(successor, taken)
+}
+
+// mergeGuestCopies gives an inherited meeting the successor's alarms, and returns its only place. One that they have
+// accepted must go on making them busy, which a transparent calendar does not.
+func (t *transaction) mergeGuestCopies(home placed, taken *calendar.Calendar, guests []placed) placed {
+	for _, at := range guests {
+		guest := Parsed(at.Object)
+		index := guest.Index()
+		for id, e := range taken.Index() {
+			if own := index.For(id); own.Exists() {
+				e.Children = own.Children
+			}
+		}
+
+		self, listed := t.Attendee(guest.Main(), at.in.OwnerAddress)
+		if listed && self.Status() == calendar.Accepted && home.in.Properties[collection.PropertyTransparent] != "" {
+			home, at = at, home
+		}
+		t.delete(at)
+	}
+	return home
 }
 
 func (t *transaction) replaceOrganizer(c *calendar.Calendar, leaver, successor storage.Account) {
 	for _, e := range c.Events() {
 		e.Remove("ORGANIZER")
+		e.Set("SEQUENCE", fmt.Sprint(e.Sequence()+1)) // RFC 5546, 3.2.2.4
 		e.SetOrganizer(mail.Address{Name: successor.Name, Address: successor.Address})
 		dropAttendees(e, func(a calendar.Person) bool { return t.Identify(a.Address()) == leaver.Address })
 	}
@@ -207,4 +228,21 @@ func (t *transaction) introduce(organizer storage.Account, c *calendar.Calendar)
 		}
 	}
 	return nil
+}
+
+// ClosedGroups returns the groups in the user's meetings that refuse the user's mail. Such a meeting can only be
+// cancelled.
+func (u *User) ClosedGroups(ctx context.Context) (groups []string, _ error) {
+	p := u.service.newPeople(ctx)
+	meetings, err := u.Meetings(ctx)
+	for _, m := range meetings {
+		for _, address := range m.Guests {
+			admitted, failure := p.admits(u.Account, address)
+			if group := p.party(address).group; group != "" && !admitted && !slices.Contains(groups, group) {
+				groups = append(groups, group)
+			}
+			err = cmp.Or(err, failure)
+		}
+	}
+	return groups, cmp.Or(err, p.err)
 }

@@ -24,6 +24,7 @@ type audience struct {
 	had, has map[string][]string // by the group's address in the meeting
 	byMail   bool                // the members' copies follow the mail to the group
 	holders  map[string][]string // who has a copy as a member
+	closed   map[string]string   // closedMark for the groups that refuse the organizer
 }
 
 func (a audience) before(group string) []string { return a.had[group] }
@@ -56,7 +57,7 @@ func (t *transaction) onlyByMail(c *calendar.Calendar) bool {
 func (t *transaction) audienceOf(organizer storage.Account, before, after *calendar.Calendar) (audience, error) {
 	old, current := t.groupMarks(before), t.groupMarks(after)
 	a := audience{had: map[string][]string{}, has: map[string][]string{}, holders: map[string][]string{},
-		byMail: t.onlyByMail(before) || t.onlyByMail(after)}
+		closed: map[string]string{}, byMail: t.onlyByMail(before) || t.onlyByMail(after)}
 	if len(old)+len(current) == 0 {
 		return a, nil
 	}
@@ -90,12 +91,14 @@ func (t *transaction) reachedIn(group string, organizer storage.Account, a audie
 	} else if admitted, err := t.admits(organizer, group); admitted || err != nil {
 		return members, err
 	}
+
+	a.closed[group] = closedMark
 	return slices.DeleteFunc(slices.Clone(members), func(who string) bool { return !slices.Contains(known, who) }), nil
 }
 
-func (t *transaction) admits(organizer storage.Account, address string) (bool, error) {
-	if group := t.party(address).group; group != "" {
-		return t.cfg.Admits(t.ctx, organizer, group)
+func (p *people) admits(organizer storage.Account, address string) (bool, error) {
+	if group := p.party(address).group; group != "" && p.cfg.Admits != nil {
+		return p.cfg.Admits(p.ctx, organizer, group)
 	}
 	return false, nil
 }
@@ -109,7 +112,7 @@ func (t *transaction) attendeeCopies(organizer string, meeting *calendar.Calenda
 		if err != nil {
 			return nil, err
 		}
-		if who != organizer && len(found) > 0 && t.organizerOf(found[0].Object, Parsed(found[0].Object)) == organizer {
+		if who != organizer && len(found) > 0 && t.isBy(found[0].Object, organizer) {
 			all = append(all, found[0])
 		}
 	}
@@ -150,7 +153,7 @@ func (m meeting) markGroups(c *calendar.Calendar) {
 	digests := m.groupMarks(c)
 	for group := range digests {
 		if digests[group] = ""; !m.audience.byMail && m.party(group).group != "" {
-			digests[group] = m.digest(group)
+			digests[group] = m.digest(group) + m.audience.closed[group]
 		}
 	}
 

@@ -42,6 +42,11 @@ func (p *people) upToDate(e collection.GroupEvent) bool {
 		if mark == ownMembership && slices.Contains(p.members(group), e.Owner) {
 			return true
 		}
+		if digest, closed := strings.CutSuffix(mark, closedMark); closed {
+			if admitted, _ := p.admits(p.party(e.Owner).account, group); !admitted { // the next round asks again
+				mark = digest
+			}
+		}
 		same = same && mark == p.digest(group)
 	}
 	return same

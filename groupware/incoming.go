@@ -205,7 +205,12 @@ func (t *transaction) unnamedRoom(a storage.Account, m received) (bool, error) {
 		return false, nil
 	}
 	who, err := t.principal(t.ctx, a)
-	return who.Resource != "", err
+	if who.Resource == "" || err != nil {
+		return false, err
+	}
+
+	booked, err := t.copies(t.ctx, a.ID, m.object.Main().Text("UID")) // an earlier booking still follows its meeting
+	return len(booked) == 0, err
 }
 
 // alreadyApplied reports whether a local organizer's change has itself written the copy, which may be nil.

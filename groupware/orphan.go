@@ -38,7 +38,7 @@ func (u *User) meetingsBy(ctx context.Context, organizer string) (all []Meeting,
 			if err != nil {
 				return nil, err
 			}
-			if guests := p.guestsOf(Parsed(o), organizer); len(guests) > 0 {
+			if guests := p.guestsOf(Parsed(o), organizer); len(guests) > 0 && p.isBy(o, organizer) {
 				all = append(all, Meeting{o, c, guests})
 			}
 		}
@@ -46,12 +46,20 @@ func (u *User) meetingsBy(ctx context.Context, organizer string) (all []Meeting,
 	return all, cmp.Or(err, p.err)
 }
 
-// guestsOf returns the addresses that an event invites, if it has that organizer and takes place.
-func (p *people) guestsOf(c *calendar.Calendar, organizer string) (all []string) {
-	if p.Organizer(c) != organizer {
-		return nil
+// isBy reports whether an account organizes an event, also under an address that it has given up since.
+func (p *people) isBy(o Object, who string) bool {
+	c := Parsed(o)
+	if p.organizerOf(o, c) == who {
+		return true
 	}
 
+	until, err := p.cfg.Store.People.HeldUntil(p.ctx, p.party(who).account.ID, c.Main().Organizer().Address())
+	p.err = cmp.Or(p.err, err)
+	return o.ID < until
+}
+
+// guestsOf returns the addresses that an event invites besides its organizer, if it takes place.
+func (p *people) guestsOf(c *calendar.Calendar, organizer string) (all []string) {
 	for _, e := range c.Events() {
 		for _, a := range e.Attendees() {
 			if !e.Cancelled() && !viaGroup(a) && p.Identify(a.Address()) != organizer {

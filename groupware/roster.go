@@ -19,6 +19,8 @@ const (
 	// event it is a digest of those who were invited. In the copy of another server's meeting it is ownMembership.
 	membersParam  = "X-TRIVET-MEMBERS"
 	ownMembership = "SELF"
+	// closedMark follows a digest if the organizer may not write to the group, so new members were left out.
+	closedMark = "-CLOSED"
 )
 
 func viaGroup(p calendar.Person) bool { return p.Param(groupParam) != "" }
@@ -166,7 +168,8 @@ func (p *people) addressedTo(request *calendar.Calendar, who string) *calendar.C
 	return request
 }
 
-// keepGroupMarks puts back the marks of groups and members that a client has dropped.
+// keepGroupMarks puts back the marks of groups and members that a client has dropped. A member who is still listed
+// without the group becomes a named guest.
 func (p *people) keepGroupMarks(before, after *calendar.Calendar) {
 	index := before.Index()
 	for id, e := range after.Index() {
@@ -182,6 +185,9 @@ func (p *people) keepGroupMarks(before, after *calendar.Calendar) {
 		for _, a := range e.Attendees() {
 			for _, name := range []string{groupParam, membersParam} {
 				a.SetParam(name, cmp.Or(had[a.Address()].Param(name), a.Param(name)))
+			}
+			if _, invited := p.Attendee(e, p.Identify(a.Param(groupParam))); viaGroup(a) && !invited {
+				a.SetParam(groupParam)
 			}
 		}
 	}

@@ -108,6 +108,13 @@ func TestClosedGroupTakesOnlyCancellations(t *testing.T) {
 		t.Error("a closed group is invited")
 	}
 
+	if closed, err := f.ann.ClosedGroups(f.ctx); !slices.Equal(closed, []string{staff}) {
+		t.Errorf("the closed groups are %v (%v), want staff", closed, err)
+	}
+	f.service.cfg.Admits = admitAll
+	f.Must(f.service.FollowGroups(f.ctx))
+	f.shows(cat, cat.Account.Address, "7 NEEDS-ACTION")
+
 	f.Must(f.ann.Delete(f.ctx, f.calendar, "u", Condition{}))
 	f.mailed("METHOD:CANCEL")
 	f.shows(f.bob, bob, "7 CANCELLED NEEDS-ACTION")
@@ -206,4 +213,40 @@ func TestRoomThatWasTakenDeclinesAfterAnUndo(t *testing.T) {
 	if Parsed(f.copyOf(f.bob)).Main().Cancelled() {
 		t.Error("the guest's copy stays cancelled")
 	}
+}
+
+func TestMemberStaysInPlaceOfTheGroup(t *testing.T) {
+	f := newTeam(t, bob)
+	f.put("u", toStaff)
+	o := f.copyOf(f.bob)
+	f.Must(f.bob.Answer(f.ctx, o.Collection, o.Name, "", calendar.Accepted))
+
+	f.put("u", strings.Replace(toStaff, "ATTENDEE:mailto:"+staff, "ATTENDEE;PARTSTAT=ACCEPTED:mailto:"+bob, 1))
+	f.shows(f.bob, bob, "7 ACCEPTED")
+}
+
+func TestSuccessorStaysBusy(t *testing.T) {
+	f := newTeam(t, bob)
+	f.Must(f.ann.Share(f.ctx, f.calendar, bob, collection.Write))
+	f.put("u", toStaff)
+	o := f.copyOf(f.bob)
+	f.Must(f.bob.Answer(f.ctx, o.Collection, o.Name, "", calendar.Accepted))
+
+	f.Must(f.ann.Leave(f.ctx, f.bob.Account))
+	if meetings, err := f.bob.Meetings(f.ctx); err != nil || len(meetings) != 1 || meetings[0].In.ID != o.Collection {
+		t.Errorf("he organizes %v (%v), want one meeting in his own calendar", meetings, err)
+	}
+}
+
+func TestMeetingUnderAFormerAliasEnds(t *testing.T) {
+	const alias = "annie@example.org"
+	f := newTeam(t, bob)
+	f.Must(storagetest.ErrorOf(f.CreateAlias(f.ctx, alias, []string{ann})))
+	f.put("u", strings.Replace(toStaff, ann, alias, 1))
+	f.Must(storagetest.ErrorOf(f.SetAlias(f.ctx, alias, []string{bob})))
+
+	finish, err := f.ann.PrepareRemoval(f.ctx)
+	f.Must(err)
+	f.Must(finish(f.ctx))
+	f.shows(f.bob, bob, "7 CANCELLED NEEDS-ACTION")
 }

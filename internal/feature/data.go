@@ -77,6 +77,8 @@ type Item struct {
 	// In [Data.Shared] and [Data.Fed], these take the place of the kind's own, unless they are empty.
 	Kind string `json:"-"`
 	Fate Fate   `json:"-"`
+	// Title is a better name that is too personal for the view of an account.
+	Title string `json:"-"`
 }
 
 // Lister returns an account's items from the live state or a backup.

@@ -28,6 +28,13 @@ type Dependent struct {
 	Detail string `json:"detail,omitempty"`
 	Fate   Fate   `json:"fate"`
 	Scope  string `json:"scope,omitempty"`
+	Title  string `json:"-"` // see [Item.Title]
+}
+
+// Named returns the item for the result of a change, which the audit log records.
+func (d Dependent) Named() Dependent {
+	d.Name = cmp.Or(d.Title, d.Name)
+	return d
 }
 
 // String describes the item in one line of English.
@@ -65,7 +72,7 @@ func dependents(ctx context.Context, s *storage.Store, a storage.Account, lister
 		}
 		for _, i := range items {
 			if !i.Suspended {
-				all = append(all, Dependent{cmp.Or(i.Kind, d.Kind), i.Name, i.Detail, cmp.Or(i.Fate, d.Departure), i.Scope})
+				all = append(all, Dependent{cmp.Or(i.Kind, d.Kind), i.Name, i.Detail, cmp.Or(i.Fate, d.Departure), i.Scope, i.Title})
 			}
 		}
 	}

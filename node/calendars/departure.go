@@ -3,7 +3,9 @@ package calendars
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
+	"time"
 
 	"trivet/groupware"
 	"trivet/internal/feature"
@@ -57,7 +59,8 @@ func listShared(ctx context.Context, s *storage.Store, a storage.Account) (items
 	return items, err
 }
 
-// listMeetings lists those that an account organizes. It shows nothing of a private one.
+// listMeetings lists those that an account organizes. It shows nothing of a private one, and only the day and the
+// colleagues of one in a personal calendar.
 func listMeetings(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
 	owner := reader(s, a)
 	meetings, err := owner.Meetings(ctx)
@@ -68,7 +71,16 @@ func listMeetings(ctx context.Context, s *storage.Store, a storage.Account) (ite
 		}
 
 		fate, fateErr := fateOf(ctx, owner, m.In)
-		items = append(items, feature.Item{Kind: "meeting", Name: m.Title, Detail: strings.Join(m.Guests, ", "), Fate: fate})
+		item := feature.Item{Kind: "meeting", Name: m.Title, Fate: fate}
+		if fate != feature.Passes {
+			item.Name, item.Title = groupware.Parsed(m.Object).Main().Start().Wall.Format(time.DateOnly), m.Title
+			m.Guests = slices.DeleteFunc(m.Guests, func(address string) bool {
+				to, _ := s.Resolve(ctx, address) // in doubt, it stays hidden
+				return !to.Local
+			})
+		}
+		item.Detail = strings.Join(m.Guests, ", ")
+		items = append(items, item)
 		err = cmp.Or(err, fateErr)
 	}
 	return items, err

@@ -26,7 +26,7 @@ func (d *Directory) groupOperations() map[string]control.Operation {
 		) (storage.Group, error) {
 			return d.Store.Group(ctx, in.Name)
 		}),
-		"group.remove": control.Op(d.removing(d.Store.RemoveGroup)),
+		"group.remove": control.Op(d.removeGroup),
 	}
 }
 

@@ -44,10 +44,7 @@ func (d *Directory) removeAccount(ctx context.Context, in control.Named) (out co
 	if err != nil {
 		return out, err
 	}
-	if len(lost) > 0 {
-		out.Mentions = cmp.Or(out.Mentions, &control.Mentions{Cleared: []string{}, Remaining: []string{}})
-		out.Mentions.Lost = lost
-	}
+	addLosses(&out, lost)
 
 	meetingsErr := endMeetings(ctx)
 	err = errors.Join(d.keepSettings(ctx, removal.Account, address, settings, &out),
@@ -57,6 +54,33 @@ func (d *Directory) removeAccount(ctx context.Context, in control.Named) (out co
 			Kind: storage.KindOf(err), Hint: "see 'trivet imap withheld' and 'trivet alert set'"}
 	}
 	return out, meetingsErr
+}
+
+func addLosses(out *control.Removed, lost []string) {
+	if len(lost) > 0 {
+		out.Mentions = cmp.Or(out.Mentions, &control.Mentions{Cleared: []string{}, Remaining: []string{}})
+		out.Mentions.Lost = lost
+	}
+}
+
+// removeGroup also says whose meetings are cancelled for the group's members.
+func (d *Directory) removeGroup(ctx context.Context, in control.Named) (out control.Removed, _ error) {
+	events, err := d.Store.Collections.GroupEvents(ctx, d.Now())
+	if err != nil {
+		return out, err
+	}
+
+	var lost []string
+	for _, e := range events {
+		if strings.Contains(strings.ToLower(e.Groups)+" ", ":"+strings.ToLower(in.Name)+" ") {
+			lost = append(lost, "the group's meetings in the calendar of "+e.Owner+"; invite the members by name")
+		}
+	}
+	slices.Sort(lost)
+
+	out, err = d.removing(d.Store.RemoveGroup)(ctx, in)
+	addLosses(&out, slices.Compact(lost))
+	return out, err
 }
 
 // losses lists what others lose with an account. Its databases stay, and [Directory.ownerships] names them.
@@ -69,7 +93,7 @@ func (d *Directory) losses(ctx context.Context, address string) (lost []string, 
 	shared, err := feature.Shared(ctx, d.Store, a)
 	for _, item := range shared {
 		if item.Kind != "database" {
-			lost = append(lost, item.String())
+			lost = append(lost, item.Named().String())
 		}
 	}
 	return lost, err

@@ -1,6 +1,8 @@
 package directory
 
 import (
+	"cmp"
+	"context"
 	"math"
 
 	"zombiezen.com/go/sqlite"
@@ -107,4 +109,16 @@ func noteFormerDomainVacated(t *engine.Tx, domain int64, name string) error {
 		}
 	}
 	return err
+}
+
+// HeldUntil returns the id below which rows were written while an account had an address that it has given up, or 0.
+func (s *People) HeldUntil(ctx context.Context, account int64, address string) (int64, error) {
+	address, err := Canonical(address)
+	if err != nil {
+		return 0, nil // no account can have held it
+	}
+
+	until, err := engine.List(ctx, s.engine, "SELECT until FROM vacated_name WHERE hash = ? AND account_id = ?",
+		func(st *sqlite.Stmt) int64 { return st.ColumnInt64(0) }, nameHash(address), account)
+	return cmp.Or(until...), err
 }

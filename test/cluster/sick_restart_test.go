@@ -11,7 +11,7 @@ import (
 // Without mail, the pack's index stays behind, so a node that starts seems to have applied nothing.
 func TestRestartedNodeKeepsItsHistory(t *testing.T) {
 	t.Parallel()
-	c := harness.NewCluster(t, 3)
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{Quiet: true})
 	keeper, putBack, laggard := harness.Office{Node: c.Nodes[0]}, c.Nodes[1], harness.Office{Node: c.Nodes[2]}
 	write := func(n harness.Office, sql string) {
 		n.Wait("writing", func() bool {

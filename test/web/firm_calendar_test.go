@@ -115,7 +115,7 @@ func (f firm) calendarsAfterTheDeparture() {
 }
 
 func (f firm) removal() {
-	f.Has(f.admin.remove("kim"), "Jour fixe", "attic@a.example", "desk")
+	f.Has(f.admin.remove("kim"), "Meeting", "attic@a.example", "desk")
 
 	agenda := f.agenda("dan")
 	f.hasEvent(agenda, "Fair")

@@ -109,6 +109,9 @@ func (p Accounts) share(ctx context.Context, a storage.Account, colleague, level
 	if errors.Is(err, mail.ErrNoColleague) {
 		return control.Invalid(op, "%q is not another account here; see 'trivet account list'", colleague)
 	}
+	if err == nil && grant.Delegate { // it is otherwise made at its first use
+		_, err = p.Calendars.For(a).InvitationCalendar(ctx)
+	}
 	return err
 }
 

@@ -55,20 +55,41 @@ func (p Accounts) offboard(ctx context.Context, in OffboardRequest) (out Offboar
 	})
 
 	out.Effects = effectsOf(before, out.View, !in.NoForward)
+	if err != nil {
+		return out, err
+	}
+
+	frozen, err := p.frozenMeetings(ctx, in.Successor)
+	out.Effects = append(out.Effects, frozen...)
 	return out, err
+}
+
+func (p Accounts) frozenMeetings(ctx context.Context, successor string) (all []feature.Dependent, _ error) {
+	a, err := p.Store.AccountByAddress(ctx, successor)
+	if err != nil {
+		return nil, err
+	}
+
+	groups, err := p.Calendars.For(a).ClosedGroups(ctx)
+	for _, group := range groups {
+		all = append(all, feature.Dependent{Kind: "frozen-meetings", Name: group, Fate: feature.Passes})
+	}
+	return all, err
 }
 
 // effectsOf corrects the declared fates by the view after a departure.
 func effectsOf(before, after View, forwards bool) (all []feature.Dependent) {
 	for _, d := range before.Shared {
-		same := func(other feature.Dependent) bool { return other.Kind == d.Kind && other.Name == d.Name }
+		same := func(other feature.Dependent) bool {
+			return other.Kind == d.Kind && other.Name == d.Name && other.Title == d.Title
+		}
 		switch remains := slices.ContainsFunc(after.Shared, same); {
 		case d.Fate == feature.Stays && !remains:
 			d.Fate = feature.Ends
 		case remains && !forwards && slices.Contains(after.Fed, d):
 			d.Fate = feature.Stays
 		}
-		all = append(all, d)
+		all = append(all, d.Named())
 	}
 	return all
 }
