@@ -144,7 +144,7 @@ func TestReadingOfAChangedQuery(t *testing.T) {
 		{autoLevel, "Old", "CET", QueryChange{SQL: lastMonth}, "_dialect=auto&_zone=CET", "it runs in auto"},
 		{autoLevel, "Old", "CET", QueryChange{Dialect: "sqlite"}, "_dialect=sqlite&_zone=CET", "only the year"},
 		{autoLevel, "New", "UTC", QueryChange{SQL: "SELECT 1", Dialect: "postgresql"}, "", "choose auto or sqlite"},
-		{autoLevel, "New", "UTC", QueryChange{SQL: "SELECT @name"}, "_dialect=sqlite&_zone=UTC", ""},
+		{autoLevel, "New", "UTC", QueryChange{SQL: "SELECT @name"}, "_dialect=sqlite&_zone=UTC", "refuses it"},
 	} {
 		f.SetLevel(step.level)
 		f.schedule.Name, f.schedule.Zone = step.name, step.zone

@@ -93,7 +93,16 @@ func (s *Service) forOlderNodes(ctx context.Context, in Schedule, q storage.Team
 // warnOfReadings returns a warning if the answer depends on a dialect that the caller has not chosen.
 func (s *Service) warnOfReadings(ctx context.Context, in Schedule, q storage.TeamQuery) string {
 	used := cmp.Or(question.OfSaved(q).Dialect, dialect.SQLite)
-	if used == dialect.PostgreSQL || !s.hasDialects(ctx, in.Database) || !s.readingsDiffer(ctx, in, q) {
+	if used == dialect.PostgreSQL || !s.hasDialects(ctx, in.Database) {
+		return ""
+	}
+
+	if used == dialect.SQLite {
+		if err := s.answer(ctx, in, q, dialect.Auto).err; err != nil {
+			return fmt.Sprintf("the query runs in the dialect sqlite, and 'trivet sql' refuses it (%v); check it, or give --dialect sqlite", err)
+		}
+	}
+	if !s.readingsDiffer(ctx, in, q) {
 		return ""
 	}
 	return "the dialects auto (that of 'trivet sql') and sqlite give this query different answers; it runs in " + used +
