@@ -93,7 +93,7 @@ func TestReadsWhatTheUserSees(t *testing.T) {
 	id := fmt.Sprintf(idFormat, f.Inbox(f.bob).ID, 1)
 	c := f.connect(f.bob, "mail")
 	c.expect(reading(id), `"text":"Gate B12\n\n[Left out: the file \"seats.xlsx`)
-	c.expect(readingFile(id, 1, 0), `"text":"Window seat"`, `"truncated":false`)
+	c.expect(readingFile(id, 1, 0), `"text":"[Left out: rows`, `\n\nWindow seat"`, `"truncated":false`)
 	c.expect(readingFile(id, 2, 0), "go on with offset 8000")
 	c.expect(readingFile(id, 2, maxValue), `"text":"end"`)
 	c.expect(readingFile(id, 2, 2*maxValue), "give an offset below")

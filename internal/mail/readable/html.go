@@ -4,12 +4,14 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/net/html"
 	"golang.org/x/net/html/atom"
 
 	"trivet/internal/base/htmltext"
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage/message"
 )
 
@@ -22,6 +24,9 @@ type page struct {
 	open          []element
 	hiddenClasses map[string]bool
 	hidesText     bool
+
+	// Paragraphs break no line at the edges of a cell, because Outlook puts one into each.
+	paragraphDue, atCellStart bool
 }
 
 // element is an open element.
@@ -29,7 +34,10 @@ type element struct {
 	name   string
 	hidden bool
 	suffix string // follows its content
-	cells  int    // of a row, so far
+
+	keepsLines bool
+	span       int // in a row: the number of columns of the last cell
+	next       int // in a numbered list: the number of the next item
 }
 
 func (w *writer) html(in io.Reader) error {
@@ -61,7 +69,24 @@ func (w *writer) html(in io.Reader) error {
 
 func (p *page) current() *element { return &p.open[len(p.open)-1] }
 
-func (p *page) write(text string) { p.Text([]byte(text)) }
+func (p *page) write(text string) {
+	if strings.TrimSpace(text) != "" {
+		if p.paragraphDue && !p.atCellStart {
+			p.Newline()
+		}
+		p.paragraphDue, p.atCellStart = false, false
+	}
+	p.Text([]byte(text))
+}
+
+// tag passes a tag on to record, unless it is that of a paragraph.
+func (p *page) tag(a atom.Atom, record func(atom.Atom)) {
+	if a == atom.P || a == atom.Div {
+		p.paragraphDue = true
+		return
+	}
+	record(a)
+}
 
 func (p *page) text(text string) {
 	switch e := p.current(); {
@@ -69,7 +94,7 @@ func (p *page) text(text string) {
 		p.readStyles(text)
 	case e.hidden:
 		p.hidesText = p.hidesText || strings.TrimSpace(text) != ""
-	case e.name == "pre":
+	case e.keepsLines:
 		for line := range strings.Lines(text) {
 			p.write(line)
 			if strings.HasSuffix(line, "\n") {
@@ -78,14 +103,16 @@ func (p *page) text(text string) {
 		}
 	default:
 		p.write(text)
-		if e.suffix == target(text) {
-			e.suffix = ""
-		}
+	}
+
+	if e := p.current(); e.suffix == target(text) {
+		e.suffix = ""
 	}
 }
 
 var (
-	voidElements = strings.Fields("area base br col embed hr img input link meta source track wbr")
+	voidElements   = strings.Fields("area base br col embed hr img input link meta source track wbr")
+	struckElements = strings.Fields("s strike del")
 	// endedBy lists, for some start tags, the elements that need no end tag before them.
 	endedBy = map[string][]string{"p": {"p"}, "div": {"p"}, "li": {"p", "li"}, "a": {"a"},
 		"td": {"p", "td", "th"}, "th": {"p", "td", "th"}, "tr": {"p", "td", "th", "tr"}}
@@ -98,12 +125,23 @@ func (p *page) start(t html.Token) {
 
 	e := element{name: t.Data, hidden: p.current().hidden || slices.ContainsFunc(t.Attr, p.hides)}
 	if !e.hidden {
-		p.Start(t.DataAtom)
+		p.tag(t.DataAtom, p.Start)
 		e.suffix = p.mark(t)
 	}
-	if !slices.Contains(voidElements, t.Data) && len(p.open) < maxDepth {
-		p.open = append(p.open, e)
+	if slices.Contains(voidElements, t.Data) || len(p.open) >= maxDepth {
+		return
 	}
+
+	style := compact(attribute(t, "style"))
+	if !e.hidden && (slices.Contains(struckElements, t.Data) || strings.Contains(style, "line-through")) {
+		p.write("[Struck out: ")
+		e.suffix = "]" + e.suffix
+	}
+	e.keepsLines = p.current().keepsLines || t.DataAtom == atom.Pre || strings.Contains(style, "white-space:pre")
+	if t.DataAtom == atom.Ol {
+		e.next = number(t, "start", 1)
+	}
+	p.open = append(p.open, e)
 }
 
 // mark writes what an element means besides its content, and returns the text that must follow that.
@@ -118,17 +156,46 @@ func (p *page) mark(t html.Token) (suffix string) {
 			p.write(" [Picture: " + alt + "] ")
 		}
 	case atom.Li:
-		p.write("- ")
+		p.startItem(t)
 	case atom.Td, atom.Th:
-		if p.current().cells > 0 {
-			p.write("| ")
-		}
-		p.current().cells++
-	case atom.S, atom.Strike, atom.Del:
-		p.write("[Struck out: ")
-		return "]"
+		p.startCell(t)
+	case atom.Sup:
+		p.write("^")
+	case atom.Blockquote:
+		p.write("[Quote] ")
+		return " [End of quote]"
 	}
 	return ""
+}
+
+func (p *page) startItem(t html.Token) {
+	list := p.current()
+	if list.name != "ol" {
+		p.write("- ")
+		return
+	}
+
+	n := number(t, "value", list.next)
+	p.write(strconv.Itoa(n) + ". ")
+	list.next = n + 1
+}
+
+// maxSpan limits the columns of one cell.
+const maxSpan = 50
+
+func (p *page) startCell(t html.Token) {
+	row := p.current()
+	p.Text([]byte(strings.Repeat("| ", row.span)))
+	row.span = min(max(number(t, "colspan", 1), 1), maxSpan)
+	p.atCellStart = true
+}
+
+// number returns an attribute that is an integer, or else the fallback.
+func number(t html.Token, name string, fallback int) int {
+	if n, err := strconv.Atoi(attribute(t, name)); err == nil {
+		return n
+	}
+	return fallback
 }
 
 func target(url string) string { return " <" + strings.TrimSpace(url) + ">" }
@@ -147,7 +214,7 @@ func (p *page) end(t html.Token) {
 			break
 		}
 	}
-	p.End(t.DataAtom)
+	p.tag(t.DataAtom, p.End)
 }
 
 // closeFrom closes an open element, and those within it.
@@ -169,10 +236,12 @@ func (p *page) hides(a html.Attribute) bool {
 	return a.Key == "hidden"
 }
 
+// compact returns CSS in lower case and without white space.
+func compact(style string) string { return strings.ToLower(strings.Join(strings.Fields(style), "")) }
+
 // styleHides reports whether CSS declarations hide an element in one of the usual ways.
 func styleHides(style string) bool {
-	style = strings.ToLower(strings.Join(strings.Fields(style), ""))
-	style = ";" + strings.ReplaceAll(style, "!important", "") + ";"
+	style = ";" + strings.ReplaceAll(compact(style), "!important", "") + ";"
 	has := func(declaration string) bool { return strings.Contains(style, ";"+declaration+";") }
 
 	return has("display:none") || has("visibility:hidden") || has("opacity:0") ||
@@ -182,9 +251,11 @@ func styleHides(style string) bool {
 // maxHiddenClasses limits the classes that are remembered.
 const maxHiddenClasses = 1000
 
+var styleComment = lazyregexp.New(`(?s)/\*.*?(\*/|$)|<!--`)
+
 // readStyles notes the classes that a style sheet hides on every screen, which is before its first @media.
 func (p *page) readStyles(sheet string) {
-	sheet, _, _ = strings.Cut(sheet, "@media")
+	sheet, _, _ = strings.Cut(styleComment.ReplaceAllString(sheet, ""), "@media")
 	for rule := range strings.SplitSeq(sheet, "}") {
 		selectors, style, _ := strings.Cut(rule, "{")
 		if !styleHides(style) {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"path"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -40,12 +41,25 @@ func FileText(body io.ReaderAt, p *message.Part) (text string, err error) {
 		err = w.enclosed(p)
 	case p.IsDocument():
 		text, err = new(message.Documents).Text(p, w.raw(p))
+		if text != "" && isSpreadsheet(p) {
+			w.add(spreadsheetNote)
+		}
 		w.add(text)
 		w.cut = w.cut || len(text) > message.MaxDocumentText-utf8.UTFMax
 	case p.Type == "text":
 		err = w.text(p)
 	}
 	return w.String(), err
+}
+
+// spreadsheetNote comes before the text, of which an assistant may read only the start. Excel stores each distinct
+// text once, apart from the numbers.
+const spreadsheetNote = "[Left out: rows, columns and formats. The order below does not show which values belong together; " +
+	"to calculate with them, import the table into a database]"
+
+func isSpreadsheet(p *message.Part) bool {
+	extension := strings.ToLower(path.Ext(p.Filename()))
+	return strings.Contains(p.Subtype, "spreadsheet") || strings.HasPrefix(extension, ".xls") || extension == ".ods"
 }
 
 // writer collects the text of some parts, and what it leaves out.

@@ -1,8 +1,12 @@
 package readable
 
 import (
+	"archive/zip"
+	"bytes"
+	"errors"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"unicode/utf8"
 
 	"trivet/storage/message"
@@ -31,6 +35,13 @@ var texts = []struct{ raw, want string }{
 		"yes" + hidden},
 	{htmlPart + `<table><tr><td>a<td><td>5<tr><td>b<td>6</table><s>not</s> <img alt=Map><pre>1` + "\n2</pre>",
 		"a | | 5\nb | 6\n[Struck out: not] [Picture: Map]\n1\n2"},
+	{htmlPart + `No.<blockquote type=cite><div>I agree.</div></blockquote>Bye`, "No.\n[Quote]\nI agree.\n[End of quote]\nBye"},
+	{htmlPart + `<ol start=3><li>a<ul><li>b</ul><li>c<li value=9>d</ol><ol><li>e</ol>`, "3. a\n- b\n4. c\n9. d\n1. e"},
+	{htmlPart + `$19<sup>99</sup> <span style="text-decoration: Line-Through">$30</span>`, "$19^99 [Struck out: $30]"},
+	{htmlPart + "<pre><code>1\n2</code></pre><p style='white-space: pre-wrap'>3\n4</p>5\n6", "1\n2\n3\n4\n5 6"},
+	{htmlPart + `<table><tr><td> <p>a</p> <td><p>2</p><td><div>5</div><tr><td colspan=2>Sum<td><p>5<p>net</table>`,
+		"a | 2 | 5\nSum | | 5\nnet"},
+	{htmlPart + `<style><!-- /* top */ .a{display:none} --></style><p class=a>no</p>yes`, "yes" + hidden},
 	{multipart("mixed", plainPart+"See", "Content-Type: application/pdf; name=a.pdf\n\nx"),
 		"See\n\n[Left out: the file \"a.pdf\", application/pdf]"},
 	{"Content-Type: text/calendar\n\nBEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:1\nSUMMARY:Review\nDTSTART:20260504T090000Z\n" +
@@ -64,6 +75,30 @@ func TestText(t *testing.T) {
 		got := textOf(t, part+strings.Repeat("words and words<br>\n", MaxText/10))
 		if !strings.HasSuffix(got, note) || len(got) > MaxText+len(note) {
 			t.Errorf("%q: got %d bytes that end in %q, want a cut with a note", part, len(got), got[len(got)-40:])
+		}
+	}
+}
+
+func TestSpreadsheetSaysThatItsRowsAreLost(t *testing.T) {
+	var file bytes.Buffer
+	archive := zip.NewWriter(&file)
+	err := archive.AddFS(fstest.MapFS{"content.xml": {Data: []byte("<text:p>stool</text:p>")}})
+	if err := errors.Join(err, archive.Close()); err != nil {
+		t.Fatal(err)
+	}
+
+	for subtype, want := range map[string]bool{
+		"octet-stream; name=a.XLSX": true, "vnd.oasis.opendocument.spreadsheet": true, "vnd.oasis.opendocument.text": false,
+	} {
+		raw := strings.NewReader("Content-Type: application/" + subtype + "\r\n\r\n" + file.String())
+		scanned, err := message.Scan(raw)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		got, err := FileText(raw, scanned.Root)
+		if err != nil || !strings.HasSuffix(got, "stool") || strings.HasPrefix(got, "[Left out: rows") != want {
+			t.Errorf("%s: got %q and %v, want the text, with a note: %t", subtype, got, err, want)
 		}
 	}
 }
