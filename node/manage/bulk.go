@@ -35,6 +35,8 @@ type (
 		line    int   // line in the CSV file; 0: not from a file
 		hidden  bool  // in a workbook
 		problem error // why the row could not be parsed
+
+		differing []string // the columns in which a workbook shows something else
 	}
 	BulkOptions struct {
 		NoPassword bool `json:"no_password" help:"generate no passwords for new accounts, for single sign-on; existing accounts keep theirs"`

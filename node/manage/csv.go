@@ -34,6 +34,9 @@ func (d *Directory) importAccounts(ctx context.Context, in strictImport) (Provis
 	if err != nil {
 		return Provisioned{}, control.Invalid(opProvision, "%v", err)
 	}
+	if err := in.compareWithSheet(all, h); err != nil {
+		return Provisioned{}, control.Invalid(opProvision, "%v", err)
+	}
 	for i := range all {
 		all[i].strict = in.Strict
 	}
@@ -63,8 +66,12 @@ func warningsOf(all []Wanted) (warnings []string) {
 		if w.hidden {
 			warnings = append(warnings, fmt.Sprintf("line %d: the sheet hides this row, but it counts; delete it to leave it out", w.line))
 		}
-		if q := w.QuotaBytes; q != nil && *q > 0 && *q < leastQuota {
-			warnings = append(warnings, fmt.Sprintf("line %d: hardly any mail fits a quota of %d bytes; write a unit, as in %[2]dMB or 2GB", w.line, *q))
+		if w.differing != nil {
+			warnings = append(warnings, fmt.Sprintf("line %d: %s: the sheet shows something else than the stored value, which counts; "+
+				"unmerge the cell or enter it as text", w.line, strings.Join(w.differing, ", ")))
+		}
+		if w.hasTinyQuota() {
+			warnings = append(warnings, fmt.Sprintf("line %d: hardly any mail fits a quota of %d bytes; write a unit, as in %[2]dMB or 2GB", w.line, *w.QuotaBytes))
 		}
 	}
 	return warnings

@@ -47,7 +47,7 @@ type header struct {
 // findHeader finds the first line that names a column of addresses, and returns a reader of the rest.
 func findHeader(file []byte) (*sheet.Reader, header, error) {
 	for from := 1; from <= maxHeaderLine; from++ {
-		r, err := sheet.NewReader(bytes.NewReader(file), sheet.Dialect{HeaderLine: from, AsShown: true})
+		r, err := sheet.NewReader(bytes.NewReader(file), sheet.Dialect{HeaderLine: from})
 		if err != nil && from == 1 {
 			return nil, header{}, err
 		}
