@@ -111,7 +111,7 @@ func differenceOf(c xlsx.Cell, line int) string {
 	repeats := differs && c.Merged != nil && c.Merged.Top < line
 
 	switch {
-	case repeats && c.Shown.Kind == xlsx.Number:
+	case repeats && (c.Shown.Kind == xlsx.Number || c.Shown.Kind == xlsx.Duration || isNumber(c.Shown.Text)):
 		return mergedNumberNote
 	case repeats:
 		return mergedNote

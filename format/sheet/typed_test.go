@@ -153,3 +153,12 @@ func TestMergedCellsAndUnits(t *testing.T) {
 		t.Errorf("got the notes %s, want %s", got, want)
 	}
 }
+
+func TestMergedNumberInTextIsNoted(t *testing.T) {
+	file := workbooks.New(t, workbooks.Sheet{{"item", "shipping"}, {"a", workbooks.Merged{Value: "10", To: "B3"}}, {"b"}})
+
+	l, err := Inspect(strings.NewReader(file), Options{Dialect: Dialect{AsShown: true}})
+	if err != nil || len(l.Notes) != 1 || l.Notes[0].Kind != mergedNumberNote {
+		t.Errorf("got %+v, %v; want a note that a sum would count it twice", l, err)
+	}
+}

@@ -97,6 +97,7 @@ func TestImportAddsOrReplaces(t *testing.T) {
 		u.csv(db, "DROP TABLE item; CREATE TABLE item (maker integer REFERENCES maker); INSERT INTO item VALUES (1)")
 		replace(u.save("maker", workbooks.Sheet{{"name"}, {"other"}}), "which the file lacks", "<new old>")
 		replace(file, "Rows imported: 1", "<new>")
+		replace(u.save("Maker", workbooks.Sheet{{"id", "name"}, {1, "newer"}}), "Rows imported: 1", "<newer>")
 	}
 
 	u.Run("database outbox sqlite --send-from admin@" + harness.Domain)
@@ -116,6 +117,10 @@ func TestImportAsksWhatASheetLeavesOpen(t *testing.T) {
 	u.Has(u.importInConsole("sqlite", file, "values-0", "shown"), "Hours and minutes, or text?")
 	u.importInConsole("sqlite", file, "values-0", "stored:fee", "column-1", "hours")
 	u.Has(u.csv("sqlite", "SELECT sum(fee), sum(worked) FROM job"), "\n5,25.5")
+
+	team := u.save("team", workbooks.Sheet{{"email", "name"}, {"a@a.example", workbooks.Merged{Value: "Sales", To: "B3"}}, {"b@a.example"}})
+	u.Run("account import --dry-run "+team, "line 3: name: the sheet shows something else")
+	u.Has(u.upload("/admin/accounts/import", team, "do", "import-try"), "b@a.example · name=Sales")
 
 	staff := u.save("staff", workbooks.Sheet{{"email", "quota"}, {"ida@a.example", 2048}, {workbooks.Hidden{Value: "eva@a.example"}}})
 	u.Run("account import --dry-run "+staff, "2048MB", "line 3: the sheet hides")

@@ -246,7 +246,7 @@ func (c *chart) drawLine(s *series, x *axis, height func(float64) float64) {
 			continue
 		}
 
-		if run != nil && x.step > 0 && x.places[i]-last > 1.5*x.step { // months differ in length
+		if run != nil && isGap(x.places[i]-last, x.step) {
 			s.connect(run)
 			run = nil
 		}

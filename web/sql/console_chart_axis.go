@@ -181,7 +181,8 @@ func timeAxis(places []float64, layout string) *axis {
 	return a
 }
 
-// periodOf returns the least distance between times, or 0 unless all are full hours.
+// periodOf returns the least distance between times, or 0 unless all are full hours and at least half
+// of the distances are that short. Readings on scattered days have no gaps.
 func periodOf(places []float64) (least float64) {
 	known := slices.Compact(slices.DeleteFunc(slices.Sorted(slices.Values(places)), math.IsNaN))
 	for i, place := range known {
@@ -192,8 +193,21 @@ func periodOf(places []float64) (least float64) {
 			least = place - known[i-1]
 		}
 	}
+
+	gaps := 0
+	for i := 1; i < len(known); i++ {
+		if isGap(known[i]-known[i-1], least) {
+			gaps++
+		}
+	}
+	if 2*gaps >= len(known) {
+		return 0
+	}
 	return least
 }
+
+// isGap reports whether a distance skips a period. Months differ in length.
+func isGap(distance, period float64) bool { return period > 0 && distance > 1.5*period }
 
 // roundTimes returns the multiples of a length, or of some months, within a period. It stops above maxAxisLabels.
 func roundTimes(from, to time.Time, length time.Duration, months int) (marks []time.Time) {

@@ -81,6 +81,11 @@ func TestTimesOpenAsALineWithGaps(t *testing.T) {
 	wantPrinted(t, "kind for names", chartOf(fittingChart, []any{"a", 1.0}, []any{"b", 2.0}).Kind, "bar")
 }
 
+func TestScatteredDaysAreOneLine(t *testing.T) {
+	c := chartOf("line", []any{"2026-01-01", 1.0}, []any{"2026-01-02", 2.0}, []any{"2026-01-09", 3.0}, []any{"2026-01-20", 4.0})
+	wantPrinted(t, "lines", len(c.Series[0].Lines), "1")
+}
+
 func TestEachCategoryIsASeries(t *testing.T) {
 	for _, x := range [][2]any{{int64(2021), int64(2022)}, {int64(1), int64(2)}, {"north", "south"}} {
 		c := chartOf("bar", []any{x[0], "DE", 1.0}, []any{x[0], "FR", 2.0}, []any{x[1], "FR", 3.0})

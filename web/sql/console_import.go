@@ -136,6 +136,9 @@ func (c *Console) receiveAndImport(w http.ResponseWriter, r *http.Request, sessi
 			return Copied{}, err
 		}
 		p.File.Layout = f.Layout
+		if p.Review != nil && strings.EqualFold(f.Table, p.Review.Label()) {
+			f.Table = p.Review.Label() // as previewed: Orders.xlsx goes into orders
+		}
 		f.Replace = p.Review != nil && p.Review.Existing > 0 && p.Form.Get("existing") == "replace"
 	} else if p.Form.Has("preview") {
 		return Copied{}, errNoPreview

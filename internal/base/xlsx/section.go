@@ -132,6 +132,7 @@ func (f format) show(number float64, text string) Cell {
 	}
 	first := strings.IndexAny(s.pattern, digitMarks)
 	end := strings.LastIndexAny(s.pattern, digitMarks) + 1
+	isPhone := len(f.sections) == 1 && strings.HasPrefix(s.pattern, "+") // a difference has a section with a minus too
 
 	switch {
 	case first < 0 && strings.ContainsFunc(s.pattern, unicode.IsLetter):
@@ -141,7 +142,7 @@ func (f format) show(number float64, text string) Cell {
 		hundredfold, _ := strconv.ParseFloat(strconv.FormatFloat(100*number, 'g', 15, 64), 64) // 7, not 7.000000000000001
 		c.Shown.Text = numberText(hundredfold, "")
 		c.Unit = "%"
-	case !s.quantity && number >= 0 && number == math.Trunc(number) && isCode(s.pattern[:first], s.pattern[first:end]):
+	case !s.quantity && number >= 0 && number == math.Trunc(number) && (isPhone || isCode(s.pattern[:first], s.pattern[first:end])):
 		c.Shown = Value{Text, s.pattern[:first] + fill(s.pattern[first:end], text) + s.pattern[end:]}
 	default:
 		c.Unit = strings.Trim(s.pattern[:first]+s.pattern[end:], " \u00a0()+-−–")

@@ -100,6 +100,8 @@ func TestFormatsThatCarryMeaning(t *testing.T) {
 	for p, want := range map[parts]string{
 		formatted("0.07", "0.0%"):                                       "7%",
 		formatted("42", `"INV-"0`):                                      "INV-42",
+		formatted("4930123456", `\+0`):                                  "+4930123456",
+		formatted("5", `\+0;\-0`):                                       "5",
 		formatted("5551234", phone):                                     "555-1234",
 		formatted("2125551234", phone):                                  "(212) 555-1234",
 		formatted("1234567", `#\ ###\ ##0`):                             "1234567",
