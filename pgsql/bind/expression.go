@@ -48,7 +48,9 @@ func (b *binder) expr(n syntax.Node) (v value) {
 		v = b.rules.field(n)
 	case *syntax.Ordering:
 		b.ignoreYear(n.X)
-		b.ordering(n, b.expr(n.X))
+		key := b.expr(n.X)
+		b.scope.noteWindowKey(n, key)
+		b.ordering(n, key)
 	}
 
 	v.node = n

@@ -546,6 +546,7 @@ func (b *binder) finish(t term, q *syntax.Query) {
 	case *syntax.Select:
 		b.checkKeys(n, q.Order, t.scope.results)
 		b.checkRandomKeys(n, t.scope.results)
+		b.checkBorrowedKeys(n, t.scope)
 		b.checkGroups(n, t.scope)
 		if b.hasExactTypes() {
 			b.aggregateAll(n, t)

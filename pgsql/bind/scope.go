@@ -23,6 +23,7 @@ type scope struct {
 	// These apply to PostgreSQL's rules.
 	grouping
 	sorting
+	framing
 	volatile    bool    // the SELECT list has a volatile call, also within a subquery
 	expandsLast bool    // the arrays are expanded after grouping and windows
 	first       int     // the relations before this one cannot be referred to at present

@@ -15,8 +15,12 @@ import (
 // SQLite measures a RANGE frame only in its own numbers. So the key and the offsets of such a frame become
 // whole numbers of a small unit, unless the key is a float.
 
-// frameScale is the number of decimals in which a numeric key without a declared scale is measured.
-const frameScale = 6
+// A numeric key is measured in the decimals of its type, within these limits.
+const (
+	frameDigits    = 18 // fit into an integer
+	frameScale     = 6  // without a declared scale
+	wideFrameScale = 9  // at most, if the key may have more than frameDigits
+)
 
 func isFrameEdge(t syntax.Token) bool { return t.Is("PRECEDING") || t.Is("FOLLOWING") }
 
@@ -40,7 +44,7 @@ func (b *binder) windows(parts []syntax.Node) {
 		}
 
 		if v := b.expr(parts[0]); b.hasExactTypes() && isFrameEdge(b.tokenAfter(v.node)) {
-			b.converted(v, bigint, pgfunc.Assignment)
+			b.offsetWithoutKey(v)
 		}
 		parts = parts[1:]
 	}
@@ -64,9 +68,7 @@ func (b *binder) rangeFrame(key value, offsets []value) value {
 	}
 
 	for _, offset := range offsets {
-		if offset = b.coerce(offset, bigint); !offset.IsInteger() {
-			b.converted(offset, float, pgfunc.Explicit)
-		}
+		b.numberOffset(offset)
 	}
 	if key.IsInteger() {
 		return key
@@ -74,12 +76,22 @@ func (b *binder) rangeFrame(key value, offsets []value) value {
 	return b.converted(key, float, pgfunc.Explicit)
 }
 
+// numberOffset converts an offset to an integer or a float.
+func (b *binder) numberOffset(offset value) {
+	if offset = b.coerce(offset, bigint); !offset.IsInteger() {
+		b.converted(offset, float, pgfunc.Explicit)
+	}
+}
+
 // rangeOfNumerics is rangeFrame for a numeric key. A value that is no whole number of units fails, except in a
 // view, which has always measured it as a float.
 func (b *binder) rangeOfNumerics(key value, offsets []value) value {
 	scale := frameScale
 	if key.Sized {
-		scale = min(int(key.Scale), 3*frameScale)
+		scale = min(int(key.Scale), frameDigits)
+	}
+	if key.Size == 0 || key.Size > frameDigits {
+		scale = min(scale, wideFrameScale)
 	}
 	for _, offset := range offsets {
 		_, decimals, _ := strings.Cut(types.String(offset.constant), ".")

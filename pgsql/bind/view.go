@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
@@ -26,10 +27,41 @@ type view struct {
 // KeepsStoredSQL reports whether corrections do not reach a view of a postgresql database, because its source
 // has had another meaning since it was stored. It fails through [pgsql.Abort].
 func KeepsStoredSQL(env Env, t *schema.Table) bool {
-	b := newBinder(&syntax.Tree{}, env)
-	b.stored = true
-	b.defining = true
-	return b.bindView(t, b.accesses).isPinned
+	return newBinder(&syntax.Tree{}, env).inspectView(t).isPinned
+}
+
+// inspectView binds a view that the statement does not read.
+func (b *binder) inspectView(t *schema.Table) view {
+	apart := newBinder(&syntax.Tree{}, b.Env)
+	apart.stored = true
+	apart.defining = true
+	apart.nesting, apart.work = b.nesting, b.work
+	defer func() { b.work = apart.work }()
+	return apart.bindView(t, &accesses{})
+}
+
+// TypedView returns a view of a postgresql database with the column types of its source. The schema knows only
+// how SQLite stores them. It fails through [pgsql.Abort].
+func TypedView(env Env, t *schema.Table) *schema.Table {
+	return newBinder(&syntax.Tree{}, env).typedView(t)
+}
+
+func (b *binder) typedView(t *schema.Table) *schema.Table {
+	typed := *t
+	typed.Columns = nil
+	for _, c := range b.inspectView(t).columns {
+		typed.Columns = append(typed.Columns, &schema.Column{Name: c.name, Type: c.Type, ColumnInfo: schema.ColumnInfo{Enum: c.enum}})
+	}
+	return &typed
+}
+
+// routineResult returns the type of a routine's result, with exact fields for the rows of a view.
+func (b *binder) routineResult(o *overload) routine.Type {
+	t := o.Result(b.Schema)
+	if t.View == nil || t.View.SQL == b.storedSQL { // a view may call a function that returns its own rows
+		return t
+	}
+	return routine.RowOf(b.typedView(t.View))
 }
 
 // viewColumns binds and caches a view of a postgresql database, and returns its columns.

@@ -19,12 +19,12 @@ var (
 	rankings = syntax.NewKeywords("rank dense_rank percent_rank cume_dist")
 )
 
-// windowOf returns the window of a call, with the clauses that it takes from WINDOW.
-func (b *binder) windowOf(c *syntax.Call) (w window) {
+// windowAt returns the window that ends with a token, with the clauses that it takes from WINDOW.
+func (b *binder) windowAt(last int) (w window) {
 	tokens := b.tree.Tokens
-	name := tokens[c.To-1]
+	name := tokens[last]
 	if name.Is(")") {
-		name = w.read(tokens, c.To-1)
+		name = w.read(tokens, last)
 	}
 
 	n := b.scope.selection
@@ -76,6 +76,16 @@ func opening(tokens []syntax.Token, end int) int {
 	}
 }
 
+// closing returns the position of the parenthesis that closes the one around a token.
+func closing(tokens []syntax.Token, at int) int {
+	for ; !tokens[at].Is(")"); at++ {
+		if tokens[at].Is("(") {
+			at = closing(tokens, at+1)
+		}
+	}
+	return at
+}
+
 // sortWindow gives a window without ORDER BY the order of FROM, if the call depends on that.
 func (b *binder) sortWindow(c invocation) {
 	s := b.scope
@@ -84,7 +94,7 @@ func (b *binder) sortWindow(c invocation) {
 	}
 
 	const allRows = "ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING"
-	w := b.windowOf(c.Call)
+	w := b.windowAt(c.To - 1)
 	s.resorts = s.resorts || w.order > 0 || w.partition > 0
 	order := orderBy(b.keysSQL(s.input))
 	last := syntax.Span{From: c.To - 1, To: c.To}

@@ -27,6 +27,8 @@ type Type struct {
 	Enum   string  // the name of its enum, if any
 	Domain string  // the name of its domain, if any
 	Fields []Field // the columns of a row
+
+	View *schema.Table // set for its rows, whose fields only the binder can type exactly
 }
 
 // Field is a column of a row.
@@ -57,6 +59,10 @@ func TypeOf(t types.Type) Type {
 // RowOf returns the type of a table's rows.
 func RowOf(t *schema.Table) Type {
 	row := Type{Type: types.Of(RecordOID)}
+	if t.Kind == "view" && t.Source != "" {
+		row.View = t
+	}
+
 	for _, c := range t.Columns {
 		f := Field{Name: c.Name, Type: c.Type}
 		if !c.Type.IsArray() {
