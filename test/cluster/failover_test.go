@@ -131,7 +131,7 @@ func (in *installation) lead(n *harness.Node) {
 // a line for each node.toml.
 func (in *installation) install(address, setting string) {
 	in.dns = knot.StartAt(in.t, harness.EnclaveHost+":53", map[string][]string{
-		"example.org": {"mail A " + address, "mx2 A " + in.net.Addr(1), "mx3 A " + in.net.Addr(2)},
+		"example.org": {"mail A " + address, "mx1 A " + in.net.Addr(0), "mx2 A " + in.net.Addr(1), "mx3 A " + in.net.Addr(2)},
 		// Postfix's mail passes only if a node sees Postfix's own address.
 		"example": {"elsewhere A " + harness.EnclaveHost, "mx.post A " + harness.EnclaveHost,
 			`elsewhere TXT "v=spf1 a -all"`, `_dmarc.elsewhere TXT "v=DMARC1; p=reject"`},
@@ -163,14 +163,14 @@ func (in *installation) addMachine() *harness.Node {
 
 var joinToken = regexp.MustCompile(`trivet-join-1\.\S+`)
 
-// follow runs the commands under a heading of the README, up to 'trivet serve' on the machine n.
+// follow runs the commands under a heading of the README, up to the start of the service on the machine n.
 func (in *installation) follow(heading string, n *harness.Node, setting string) {
 	_, section, _ := strings.Cut(in.read("../../README.md"), "## "+heading+"\n")
 	at, printed := in.Nodes[0], ""
-	for _, match := range regexp.MustCompile(`(?m)^    trivet ([^#\n]+)`).FindAllStringSubmatch(section, -1) {
+	for _, match := range regexp.MustCompile(`(?m)^    (?:trivet|systemctl) ([^#\n]+)`).FindAllStringSubmatch(section, -1) {
 		line := strings.Replace(match[1], "mx2.", fmt.Sprintf("mx%d.", len(in.Nodes)), 1)
 		args := strings.Fields(joinToken.ReplaceAllLiteralString(line, joinToken.FindString(printed)))
-		if slices.Equal(args, []string{"serve"}) {
+		if slices.Equal(args, []string{"enable", "--now", "trivet"}) {
 			in.serve(n, setting)
 			return
 		}
