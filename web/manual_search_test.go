@@ -80,6 +80,9 @@ func TestTermsFindTheirManualPageFirst(t *testing.T) {
 		"unanswered messages": "howto/mail-sql",
 		"standby":             "howto/cluster",
 		"grey-listing":        "howto/spam-checks",
+
+		"What happens in a network partition?":    "howto/cluster",
+		"Do concurrent writers block each other?": "howto/sql",
 	} {
 		if got := firstPages(t, m, term); slices.Index(got, want) != 0 {
 			t.Errorf("%q: got %v, want %s first", term, got, want)
