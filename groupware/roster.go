@@ -169,7 +169,7 @@ func (p *people) addressedTo(request *calendar.Calendar, who string) *calendar.C
 }
 
 // keepGroupMarks puts back the marks of groups and members that a client has dropped. A member who is still listed
-// without the group becomes a named guest.
+// without a mark and without the group becomes a named guest.
 func (p *people) keepGroupMarks(before, after *calendar.Calendar) {
 	index := before.Index()
 	for id, e := range after.Index() {
@@ -183,11 +183,10 @@ func (p *people) keepGroupMarks(before, after *calendar.Calendar) {
 			had[a.Address()] = a
 		}
 		for _, a := range e.Attendees() {
-			for _, name := range []string{groupParam, membersParam} {
-				a.SetParam(name, cmp.Or(had[a.Address()].Param(name), a.Param(name)))
-			}
-			if _, invited := p.Attendee(e, p.Identify(a.Param(groupParam))); viaGroup(a) && !invited {
-				a.SetParam(groupParam)
+			was := had[a.Address()]
+			a.SetParam(membersParam, cmp.Or(was.Param(membersParam), a.Param(membersParam)))
+			if _, invited := p.Attendee(e, p.Identify(was.Param(groupParam))); viaGroup(was) && invited {
+				a.SetParam(groupParam, was.Param(groupParam))
 			}
 		}
 	}
