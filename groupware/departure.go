@@ -202,7 +202,6 @@ func (t *transaction) mergeGuestCopies(home placed, taken *calendar.Calendar, gu
 func (t *transaction) replaceOrganizer(c *calendar.Calendar, leaver, successor storage.Account) {
 	for _, e := range c.Events() {
 		e.Remove("ORGANIZER")
-		e.Set("SEQUENCE", fmt.Sprint(e.Sequence()+1)) // RFC 5546, 3.2.2.4
 		e.SetOrganizer(mail.Address{Name: successor.Name, Address: successor.Address})
 		dropAttendees(e, func(a calendar.Person) bool { return t.Identify(a.Address()) == leaver.Address })
 	}

@@ -72,7 +72,7 @@ func (o OpenMail) Answer(
 		answered := asked.Clone()
 		for _, e := range concerned(answered, request) {
 			if !t.SetStatus(e, me, status) { // the invitation was passed on
-				e.Invite(mail.Address{Name: u.Account.Name, Address: me}).SetStatus(status)
+				e.Invite(t.invitedAs(request, u.Account)).SetStatus(status)
 			}
 		}
 		current := answered
@@ -86,6 +86,14 @@ func (o OpenMail) Answer(
 		return t.reply(u.Account, asked, answered)
 	})
 	return done, err
+}
+
+// invitedAs returns the name and address under which a request lists an account, or else the account's own.
+func (t *transaction) invitedAs(request *calendar.Calendar, a storage.Account) mail.Address {
+	if listed, ok := t.Attendee(request.Main(), a.Address); ok {
+		return mail.Address{Name: listed.Param("CN"), Address: listed.Address()}
+	}
+	return mail.Address{Name: a.Name, Address: a.Address}
 }
 
 // checkRequest returns an error if a request conflicts with the user's copy, which may be nil.

@@ -153,7 +153,9 @@ func (t *Transaction) delivery(
 	d.Overflow = t.overflow(m, c)
 	d.Trail = t.trail(m, c)
 	if c.edit != "" {
-		d.Trail.To = t.writtenRecipients()
+		if d.Trail.To = t.writtenRecipients(); d.Trail.To != nil && c.key == "" && len(c.accounts) == 1 {
+			d.Trail.To = t.writtenFor(c.accounts[0]) // the others would count as delivered
+		}
 		if c.header != nil && !slices.Equal(message.AllHeaders(c.header, "From"), message.AllHeaders(m.header, "From")) {
 			d.Proved = ""
 		}
