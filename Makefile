@@ -60,7 +60,7 @@ package: ## make archives, .deb, .rpm and an OCI image for amd64 and arm64 in bi
 	rm -rf bin/package
 	$(TOOL) -C packaging run . -version '$(VERSION)'
 
-reference: ## rewrite the tables of commands, settings and metrics, and the chart, in docs
+reference: ## rewrite the tables of commands, settings, JSON keys and metrics, and the chart, in docs
 	$(TOOL) test -vet=off -p 1 -run '^TestReferenceOf' ./cmd/trivet ./node ./docs -rewrite
 
 doc: ## print the documentation of every package

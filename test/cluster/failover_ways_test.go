@@ -113,7 +113,7 @@ func withDNS(in *installation) way {
 	n.Refuses("cluster failover dns --apply", "trivet domain provider set")
 	n.Command(knot.Key, "domain", "provider", "set", "example.org", "rfc2136", "--credentials", "-",
 		"--server", in.dns.Address)
-	n.Run("cluster failover dns", "missing", `"ttl":600`)
+	n.Run("cluster failover dns", "missing", `"ttl":600`, "a hostname other than "+readmeName)
 	await.True(in.t, "all addresses", func() bool { // a node that is not ready at that moment is left out
 		return !strings.Contains(n.Run("cluster failover dns --apply --ttl 5", `"ttl":5,`), "missing")
 	})

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"trivet/cmd/trivet/internal/observe"
 )
 
 // Group returns a command that only holds subcommands.
@@ -35,7 +37,7 @@ func Group(use, short string) *cobra.Command {
 func Command(
 	use, short string, least, most int, run func(cmd *cobra.Command, args []string) error,
 ) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   use,
 		Short: short,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -50,6 +52,8 @@ func Command(
 		},
 		RunE: run,
 	}
+	observe.Command(cmd)
+	return cmd
 }
 
 // Unlimited is the maximum argument count for a command that takes any number.
