@@ -26,6 +26,8 @@ type installation struct {
 	t   *testing.T
 	net *harness.Network
 	dns *knot.Server
+
+	sharesName bool // the first node's host name is the service name
 }
 
 // outage is a fault of one node.
@@ -169,6 +171,9 @@ func (in *installation) follow(heading string, n *harness.Node, setting string) 
 	at, printed := in.Nodes[0], ""
 	for _, match := range regexp.MustCompile(`(?m)^    (?:trivet|systemctl) ([^#\n]+)`).FindAllStringSubmatch(section, -1) {
 		line := strings.Replace(match[1], "mx2.", fmt.Sprintf("mx%d.", len(in.Nodes)), 1)
+		if in.sharesName {
+			line = strings.Replace(line, "mx1.example.org", readmeName, 1)
+		}
 		args := strings.Fields(joinToken.ReplaceAllLiteralString(line, joinToken.FindString(printed)))
 		if slices.Equal(args, []string{"enable", "--now", "trivet"}) {
 			in.serve(n, setting)

@@ -108,6 +108,7 @@ func withKeepalived(in *installation) way {
 }
 
 func withDNS(in *installation) way {
+	in.sharesName = true
 	in.install(in.net.Addr(0), "")
 	n := harness.Office{Node: in.Nodes[1]}
 	n.Refuses("cluster failover dns --apply", "trivet domain provider set")
