@@ -57,7 +57,8 @@ var contactResults = map[string]string{"saved": "mail.contact-saved", "removed":
 func (m *Room) hasAddressBooks() bool { return m.calendars != nil && m.calendars.Available() }
 
 func (m *Room) listContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	if m.hasAddressBooks() && m.calendars.Adopted(r.Context(), v.Account.ID) {
+	browser := strings.Contains(r.Header.Get("Accept"), "text/html") // a script keeps the released page
+	if browser && m.hasAddressBooks() && m.calendars.Adopted(r.Context(), v.Account.ID) {
 		return redirect(w, r, "/contacts?"+r.URL.RawQuery)
 	}
 
