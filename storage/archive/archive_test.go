@@ -105,7 +105,7 @@ func TestExportAndErasureOfLesserTables(t *testing.T) {
 	ann, bob := f.AddAccount("ann@example.org"), f.AddAccount("bob@example.org")
 	rows := map[string]string{
 		"snooze": "1, 1, ANN, 1", "snippet": "ANN, 'template', 'a', '', ''",
-		"mail_delegate": "ANN, BOB", "message_assignment": "1, BOB, ANN",
+		"mail_delegate": "ANN, BOB, 0", "message_assignment": "1, BOB, ANN",
 		"message_note": "1, 1, BOB, ANN, 1, ''", "app_inbox": "1, '', ANN, 1, 1",
 		"app_sender": "1, '', 'ann', 1, ANN", "push_subscription": "1, ANN, 'capability', x'', x''",
 	}
