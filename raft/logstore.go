@@ -238,6 +238,12 @@ func (s *logStore) GetLog(index uint64, entry *hraft.Log) error {
 		if !wait.wait(s.stop) {
 			runtime.Goexit()
 		}
+
+		// A follower reads before it appends, so no writer would reopen a log that a failed write has closed.
+		if s.appendMu.TryLock() {
+			_ = s.repair() // the next read fails too
+			s.appendMu.Unlock()
+		}
 	}
 }
 
