@@ -226,7 +226,7 @@ func (s *logStore) GetLog(index uint64, entry *hraft.Log) error {
 	var wait backoff
 	for failed := false; ; failed = true {
 		err := s.read(index, entry)
-		if err == nil && failed {
+		if failed && (err == nil || errors.Is(err, hraft.ErrLogNotFound)) {
 			s.faults.clear(partRead)
 		}
 
