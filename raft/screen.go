@@ -43,6 +43,7 @@ func (n *Node) screen(request any) error {
 
 	switch r := request.(type) {
 	case *hraft.AppendEntriesRequest:
+		//lint:ignore SA1019 the library no longer reads this field, so it carries the history
 		return n.checkLeader(r.ID, r.Term, decodeHistory(r.Leader))
 	case *hraft.InstallSnapshotRequest:
 		return n.screenSnapshot(r)
@@ -64,6 +65,7 @@ func (n *Node) screenCandidate(r *hraft.RequestVoteRequest) error {
 	if voteOf(r).log.before(n.logEnd()) {
 		return nil // the library refuses it, and learns its term
 	}
+	//lint:ignore SA1019 the library no longer reads this field, so it carries the history
 	return n.compareHistory(r.ID, r.Term, decodeHistory(r.Candidate))
 }
 

@@ -212,6 +212,7 @@ func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 	}
 
 	args.Entries = limitEntries(args.Entries)
+	//lint:ignore SA1019 the library no longer reads this field, so it carries the history
 	args.Leader = t.node.history().encode()
 	err := t.appends.AppendEntries(id, to, args, resp)
 	switch {
@@ -314,6 +315,7 @@ func (t *transport) RequestVote(id hraft.ServerID, target hraft.ServerAddress, a
 	}
 
 	request := *args // the library shares it among the voters
+	//lint:ignore SA1019 the library no longer reads this field, so it carries the history
 	request.Candidate = t.node.history().encode()
 	return t.retryStale(func() error { return t.quick.RequestVote(id, joinTarget(id, target), &request, resp) })
 }
