@@ -58,7 +58,7 @@ func TestMoveByTheManual(t *testing.T) {
 	harness.SendAll(t, old.At("smtp"), 1, mails[:3])
 
 	output := followManual("Move a single server", old, fresh, func() { harness.SendAll(t, old.At("smtp"), 1, mails[3:]) })
-	fresh.Has(output, "run a handler of an application", `"was":"copy"`, `!"status":"fail"`)
+	fresh.Has(output, "automatic work, such as backups", `"was":"copy"`, `!"status":"fail"`)
 	fresh.CheckInbox("ann", mails)
 	fresh.Verify()
 
