@@ -194,7 +194,35 @@ func TestGroupingByOneOfTwoSets(t *testing.T) {
 		{"SELECT unnest(a) b, unnest(total) c FROM p GROUP BY b", "0A000"},
 		{"SELECT unnest(a) b, unnest(total) || 'count' c FROM p GROUP BY b, 'c'", "0A000"},
 		{"SELECT unnest(a) b, unnest(total) total FROM p GROUP BY b, total", "0A000"},
+		{"SELECT unnest(a) b, generate_series(1, (SELECT count(*) + 1 FROM p)) FROM p GROUP BY b", "0A000"},
+		{"SELECT unnest(a) b, max(unnest(total), 0) FROM p GROUP BY b", "0A000"},
+		{"SELECT unnest(a) b, unnest(total) p FROM p GROUP BY b, p.a", "0A000"},
+		{"SELECT unnest(a), unnest(total) FROM p GROUP BY 1, a[1] + 2 COLLATE nocase", "0A000"},
+		{`SELECT unnest(a) b, "sum"(unnest(total)) FROM p GROUP BY b`, "1 | 15"},
 		{"SELECT unnest(a) b, json_group_array(unnest(total)) FROM p GROUP BY b", "1 | [7,8]"},
 		{"SELECT unnest(a), unnest(total) FROM p GROUP BY 1, 2 COLLATE nocase", "1 | 7; 1 | 8"},
+	})
+}
+
+func TestLimitThatComputesNull(t *testing.T) {
+	t.Parallel()
+	play(t, [][2]string{
+		{"CREATE TABLE lists (id serial PRIMARY KEY)", ""},
+		{"INSERT INTO lists VALUES (1), (2), (3)", ""},
+		{"SELECT id FROM lists ORDER BY id OFFSET 1 LIMIT (CASE WHEN 0 = 0 THEN NULL ELSE 1 END)", "2; 3"},
+		{"SELECT id FROM lists ORDER BY id LIMIT nullif(2, 0) OFFSET nullif(0, 0)", "1; 2"},
+		{"CREATE TABLE lenient (id INTEGER PRIMARY KEY)", ""},
+		{"SELECT id FROM lenient LIMIT nullif(0, 0)", "42804"},
+	})
+}
+
+func TestStarOfAnOuterTable(t *testing.T) {
+	t.Parallel()
+	play(t, [][2]string{
+		{"CREATE TABLE lists (id serial PRIMARY KEY, name text)", ""},
+		{"INSERT INTO lists (name) VALUES ('a'), ('b')", ""},
+		{"SELECT (SELECT row_to_json(l) FROM (SELECT lists.*) l) FROM lists", `{"id":1,"name":"a"}; {"id":2,"name":"b"}`},
+		{"SELECT (SELECT max(name) FROM (SELECT lists.* FROM lists) l) FROM lists", "b; b"},
+		{"SELECT (SELECT name FROM (SELECT other.*) l) FROM lists", "42P01"},
 	})
 }

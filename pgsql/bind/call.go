@@ -77,6 +77,7 @@ func (b *binder) invocation(n *syntax.Call) invocation {
 	for _, key := range n.Order {
 		b.expr(key)
 	}
+	b.scope.noteAggregatedSet(c)
 
 	if n.Name.Qualifier != "" {
 		b.Replace(n.Name, syntax.Identifier(c.name))

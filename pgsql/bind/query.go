@@ -300,8 +300,12 @@ func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
 		return b.postgreSQLStar(n)
 	}
 
+	owner := b.scopeOfTable(n.Table)
+	b.correlate(owner)
+	expand = expand || owner != b.scope
+
 	var list []string
-	for _, r := range b.scope.relations {
+	for _, r := range owner.relations {
 		if n.Table != "" && !strings.EqualFold(r.name, n.Table) {
 			continue
 		}
@@ -325,6 +329,18 @@ func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
 		b.Replace(n, strings.Join(list, ", "))
 	}
 	return columns
+}
+
+// scopeOfTable returns the nearest scope that has a table of this name, or else the current one.
+func (b *binder) scopeOfTable(name string) *scope {
+	isNamed := func(r *relation) bool { return strings.EqualFold(r.name, name) }
+	for s := b.scope; s != nil && name != ""; s = s.outer {
+		b.spend(len(s.relations))
+		if slices.ContainsFunc(s.relations, isNamed) {
+			return s
+		}
+	}
+	return b.scope
 }
 
 // results unifies the type of each column across all rows, or converts it to the destination's
@@ -529,9 +545,10 @@ func (b *binder) paging(q *syntax.Query, to destination, computesSkipped bool) (
 		}
 
 		v := b.coerce(b.expr(n), b.sharedType(types.Int8))
+		_, isLiteral := n.(*syntax.Literal)
 		if b.parsedAsPostgreSQL() {
 			b.rowCount(v, clause)
-		} else if v.isParam() {
+		} else if v.isParam() || !isLiteral && b.untypedIsPostgreSQL() && !b.databaseIsPostgreSQL() {
 			b.Wrap("coalesce(", n, ", "+otherwise+")")
 		}
 		return b.Text(n)

@@ -19,6 +19,8 @@ type scope struct {
 	hasAggregateOrWindow bool       // it has an aggregate or a window function
 	arrays               [][]string // SQL of the arrays that set-returning functions in the list expand, by their nesting
 	set                  string     // name of the json_each table that expands them
+	lastSet              int        // the token of the latest such function
+	aggregatedSets       []int      // the tokens of those within an aggregate
 
 	// These apply to PostgreSQL's rules.
 	grouping

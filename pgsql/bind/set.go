@@ -149,6 +149,7 @@ func (b *binder) setInList(c invocation) (value, bool) {
 	}
 
 	s := b.scope
+	s.lastSet = c.From
 	columns := b.arrays(c)
 	if c.field != "" {
 		columns = slices.DeleteFunc(columns, func(k column) bool { return k.name != c.field })
@@ -244,33 +245,49 @@ func (b *binder) arraysIn(c column) (used []string) {
 // refuseUngroupedSets refuses a query that groups by the elements of some arrays, and lists those of another.
 func (b *binder) refuseUngroupedSets(n *syntax.Select, grouped []string) {
 	isOther := func(array string) bool { return !slices.Contains(grouped, array) }
-	for i, c := range b.scope.results {
-		if slices.ContainsFunc(b.arraysIn(c), isOther) && (b.parsedAsPostgreSQL() || !b.isGroupedInSQLite(n, c, i+1)) {
+	for i := range b.scope.results {
+		c := &b.scope.results[i]
+		if slices.ContainsFunc(b.arraysIn(*c), isOther) && (b.parsedAsPostgreSQL() || !b.isGroupedInSQLite(n, c)) {
 			b.check(c.node, errSetAndAggregate)
 		}
 	}
 }
 
-// isGroupedInSQLite reports whether a result has an aggregate, or is named within a key. PostgreSQL allows
-// neither around a function that returns rows.
-func (b *binder) isGroupedInSQLite(n *syntax.Select, c column, position int) bool {
-	has := func(in syntax.Span, matches func(t, next syntax.Token) bool) bool {
-		b.spend(in.To - in.From)
-		for i := in.From; i < in.To; i++ {
-			if t := b.tree.Tokens[i]; t.Kind != syntax.String && matches(t, b.tree.Tokens[min(i+1, in.To-1)]) {
-				return true
-			}
-		}
-		return false
+// noteAggregatedSet records a call, whose arguments have just been bound, if SQLite aggregates a set in it.
+func (s *scope) noteAggregatedSet(c invocation) {
+	if s.set == "" || !within(s.lastSet, c) {
+		return
 	}
 
-	isAggregate := func(t, next syntax.Token) bool {
-		return next.Is("(") && (aggregates.Has(t.Text) || strings.Contains(t.Folded(), "_group_")) // json_group_array
+	isScalar := (c.name == "min" || c.name == "max") && len(c.args) > 1
+	if aggregates.Has(c.name) && !isScalar || strings.Contains(c.name, "_group_") { // json_group_array
+		s.aggregatedSets = append(s.aggregatedSets, s.lastSet)
 	}
-	namesResult := func(t, next syntax.Token) bool {
-		return b.same(t.Value(), c.name) && !b.isInput(c.name) || next.Is("COLLATE") && t.Text == fmt.Sprint(position)
+}
+
+// isGroupedInSQLite reports whether a result aggregates a set, or is named within a key. PostgreSQL allows
+// neither.
+func (b *binder) isGroupedInSQLite(n *syntax.Select, c *column) bool {
+	b.spend(len(b.scope.aggregatedSets) + n.Grouping.To - n.Grouping.From)
+	isWithin := func(token int) bool { return within(token, c.node) }
+	isCollated := func(key syntax.Node) bool {
+		outer, ok := unparenthesized(key).(*syntax.Unary)
+		return ok && outer.Op == "COLLATE" && b.groupedResult(outer.X) == c
 	}
-	return has(c.node.Extent(), isAggregate) || has(n.Grouping, namesResult)
+	return slices.ContainsFunc(b.scope.aggregatedSets, isWithin) || slices.ContainsFunc(n.Groups, isCollated) ||
+		!b.isInput(c.name) && b.namesColumn(n.Grouping, c.name)
+}
+
+// namesColumn reports whether a clause has a name other than as that of a table or a function.
+func (b *binder) namesColumn(clause syntax.Span, name string) bool {
+	tokens := b.tree.Tokens[clause.From:clause.To]
+	for i, t := range tokens {
+		next := tokens[min(i+1, len(tokens)-1)]
+		if t.Kind != syntax.String && b.same(t.Value(), name) && !next.Is(".") && !next.Is("(") {
+			return true
+		}
+	}
+	return false
 }
 
 // isHiddenResult reports whether n means the result column c, but SQLite would take a column of the
