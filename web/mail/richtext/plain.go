@@ -28,7 +28,7 @@ func Editable(text string) string {
 			b.WriteString("<div><br></div>")
 			continue
 		}
-		b.WriteString("<div>" + strings.ReplaceAll(html.EscapeString(line), "  ", " \u00a0") + "</div>")
+		b.WriteString("<div>" + html.EscapeString(hardened(line, 0)) + "</div>")
 	}
 	b.WriteString(strings.Repeat("</blockquote>", depth))
 	return b.String()
@@ -78,10 +78,11 @@ func (w *plainWriter) flush() {
 		w.out.WriteString(quote + "\n")
 	}
 	w.gap = false
-	text := strings.TrimRight(strings.ReplaceAll(w.line.String(), "\u00a0", " "), " ")
+	text := w.line.String()
 	if !w.pre {
 		text = strings.TrimLeft(text, " ")
 	}
+	text = strings.TrimRight(strings.ReplaceAll(text, "\u00a0", " "), " ")
 	if text == "--" { // signature separator (RFC 3676 section 4.3)
 		text = "-- "
 	}

@@ -23,6 +23,8 @@ func TestTidy(t *testing.T) {
 			`<img src="data:image/png;base64,PHN2Zz4=">`,
 			`<img src="data:image/gif;base64,R0lGODlh" alt="">`, "\n"},
 		{"<pre>  a\n    b</pre>", "<pre>  a\n    b</pre>", "  a\n    b\n"},
+		{"&nbsp; x<div>y</div>", "", "  x\ny\n"},
+		{`<p style="white-space:pre"><span>a </span><span> b</span></p>`, "", "a  b\n"},
 		{"x<div>-- </div>Ann", "x<div>-- </div>Ann", "x\n-- \nAnn\n"},
 		{strings.Repeat("<div>", 600) + "x", "", "\n"},
 	} {
@@ -62,13 +64,27 @@ func TestPasteKeepsMeaning(t *testing.T) {
 
 // Text survives the editor: what it makes of a text is that text again.
 func TestEditable(t *testing.T) {
-	for _, text := range []string{"Hello\n\nworld\n", "a\n> b\n>> c\n> d\n\ne\n", "  <script>alert(1)</script> & co\n", "-- \nAnn\n", "x\n\n\ny\n"} {
+	for _, text := range []string{"Hello\n\nworld\n", "a\n> b\n>> c\n> d\n\ne\n", "  <script>alert(1)</script> & co\n", "-- \nAnn\n", "x\n\n\ny\n",
+		"Debit    Credit\n100\n         250\n", "a:\n b:\n  c:   1\n>  d\n"} {
 		html := Editable(text)
 		if formatted.MatchString(html) {
 			t.Errorf("%q has a format: %s", text, html)
 		}
-		if got := Plain(Tidy(html)); strings.TrimSpace(got) != strings.TrimSpace(text) {
+		if got := Plain(Tidy(html)); got != text {
 			t.Errorf("%q becomes %q by %s", text, got, html)
+		}
+	}
+}
+
+func TestColumnsStayApart(t *testing.T) {
+	const tab, want = `<span style="white-space:pre">` + "\t</span>", "Ann     100\nBob & Co                250\n x  y\n"
+	for _, in := range []string{
+		Editable("Ann\t100\nBob & Co\t\t250\n x  y"),
+		"Ann" + tab + "100<div>Bob &amp; Co" + tab + tab + "250</div>&nbsp;x&nbsp; y",
+		`<div style="white-space: pre-wrap">` + "Ann\t100\nBob &amp; Co\t\t250<br><span> x  y</span></div>",
+	} {
+		if got := Plain(Tidy(Tidy(in))); got != want {
+			t.Errorf("%q becomes %q, want %q", in, got, want)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"unicode"
+	"unicode/utf8"
 
 	"github.com/microcosm-cc/bluemonday"
 	"golang.org/x/net/html"
@@ -109,7 +109,7 @@ func Paste(text string) (tidy string, whole bool) {
 	for _, n := range nodes {
 		t.node(n, surroundings{layout: true})
 	}
-	return strings.TrimSpace(writtenPolicy().Sanitize(t.String())), !t.lost
+	return strings.Trim(writtenPolicy().Sanitize(t.String()), " "), !t.lost
 }
 
 // tidier writes the tidy form of nodes.
@@ -117,12 +117,14 @@ type tidier struct {
 	strings.Builder
 	classes map[string]style
 	lost    bool
+	column  int // the characters in the current line
 }
 
 // surroundings describes the ancestors of a node.
 type surroundings struct {
 	pre     bool
 	lines   bool     // a style makes line ends count
+	spaces  bool     // and tabs and runs of spaces too
 	layout  bool     // the nearest table is only for layout
 	pending []string // formatting of a table, row or list, which can only be written within its cells or items
 }
@@ -152,15 +154,32 @@ func (t *tidier) node(n *html.Node, in surroundings) {
 }
 
 func (t *tidier) text(text string, in surroundings) {
-	text = html.EscapeString(text)
-	if in.lines && !in.pre {
-		text = strings.ReplaceAll(text, "\n", "<br>")
+	if in.pre {
+		t.WriteString(html.EscapeString(text))
+		return
 	}
-	if !in.pre {
-		text = collapsed(softened(text))
+	if !in.lines {
+		text = collapsed(text)
 	}
-	t.WriteString(text)
+
+	for i, line := range strings.Split(text, "\n") {
+		if i > 0 {
+			t.WriteString("<br>")
+			t.column = 0
+		}
+		if in.spaces {
+			line = hardened(line, t.column)
+		} else {
+			line = collapsed(softened(line, t.column))
+		}
+
+		t.column += utf8.RuneCountInString(line)
+		t.WriteString(html.EscapeString(line))
+	}
 }
+
+// breaksLine lists the elements whose start and end begin a line.
+var breaksLine = strings.Fields("br p div li blockquote pre h1 h2 h3 hr td th caption")
 
 // shownInput returns the text for a field of a form.
 func shownInput(n *html.Node) string {
@@ -183,10 +202,15 @@ func (t *tidier) element(n *html.Node, s style, in surroundings) {
 	in.pre = in.pre || n.DataAtom == atom.Pre
 	if space := s["white-space"]; space != "" {
 		in.lines = strings.HasPrefix(space, "pre")
+		in.spaces = in.lines && space != "pre-line"
 	}
 
 	name := nameFor(n, s, in.layout)
 	t.lost = t.lost || (name == "td" || name == "tr") && s.shaded()
+	if slices.Contains(breaksLine, name) {
+		t.column = 0
+		defer func() { t.column = 0 }()
+	}
 
 	tags := slices.Concat(in.pending, s.formatting(n, name))
 	in.pending = nil
@@ -288,36 +312,4 @@ func followsCell(cell *html.Node) bool {
 		}
 	}
 	return false
-}
-
-// softened replaces isolated non-breaking spaces, of which editors insert many, by ordinary spaces.
-func softened(text string) string {
-	out := []rune(text)
-	for i, r := range out {
-		if r == '\u00a0' && i > 0 && !unicode.IsSpace(out[i-1]) && (i+1 == len(out) || !unicode.IsSpace(out[i+1])) || r == '\u00a0' && i == 0 && len(out) > 1 && !unicode.IsSpace(out[1]) {
-			out[i] = ' '
-		}
-	}
-	return string(out)
-}
-
-// collapsed replaces each run of white space by one space, as HTML rendering does.
-func collapsed(text string) string {
-	var b strings.Builder
-	space := false
-	for _, r := range text {
-		if r == ' ' || r == '\n' || r == '\t' || r == '\r' || r == '\f' {
-			space = true
-			continue
-		}
-		if space {
-			b.WriteByte(' ')
-			space = false
-		}
-		b.WriteRune(r)
-	}
-	if space {
-		b.WriteByte(' ')
-	}
-	return b.String()
 }
