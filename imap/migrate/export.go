@@ -86,6 +86,11 @@ func (ex *exporting) run(ctx context.Context) error {
 		names = ex.all
 	}
 	slices.Sort(names)
+	if files, ok := ex.target.(*mboxTarget); ok {
+		if err := files.own(all); err != nil {
+			return err
+		}
+	}
 	for _, name := range slices.Compact(names) {
 		if err := ctx.Err(); err != nil {
 			return err

@@ -121,3 +121,36 @@ func TestExportContinuesAnEarlierMaildir(t *testing.T) {
 		}
 	}
 }
+
+func TestExportBesideAnotherAccounts(t *testing.T) {
+	t.Parallel()
+	first := newAccount(t)
+	first.add("INBOX", "", letter("one"))
+	second := first.newAccount(t)
+
+	mbox, maildir := t.TempDir(), t.TempDir()
+	for range 2 {
+		for format, dir := range map[string]string{"mbox": mbox, "maildir": maildir} {
+			if r, err := first.export(format, dir); err != nil || len(r.Notes) > 0 {
+				t.Fatalf("%s: %q, %v", format, r.Notes, err)
+			}
+		}
+	}
+
+	if _, err := second.export("mbox", mbox); !strings.Contains(fmt.Sprint(err), "another account") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+	first.newAccount(t).run(openMbox(mbox), Options{}, 1, 0, 0)
+
+	r, err := second.export("maildir", maildir)
+	must(t, err)
+	says(t, r.Notes, "1 other messages")
+
+	// A script may use one directory for all accounts, and move the files away each time.
+	files, _ := filepath.Glob(filepath.Join(mbox, "*.mbox"))
+	for _, file := range files {
+		must(t, os.Remove(file))
+	}
+	_, err = second.export("mbox", mbox)
+	must(t, err)
+}

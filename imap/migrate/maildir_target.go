@@ -21,7 +21,8 @@ import (
 type maildirTarget struct {
 	root, dir string
 	keywords  map[rune]string     // the mailbox's keywords by flag letter (a to z), as in Dovecot
-	earlier   map[string][]string // files in cur, by their names up to the flags
+	earlier   map[string][]string // files in cur that are not written again yet, by their names up to the flags
+	notes     *notes
 	written   written
 }
 
@@ -56,7 +57,7 @@ func (t *maildirTarget) directory(mailbox string, all []string, to *notes) strin
 }
 
 func (t *maildirTarget) begin(mailbox string, all []string, to *notes) error {
-	t.dir = t.directory(mailbox, all, to)
+	t.dir, t.notes = t.directory(mailbox, all, to), to
 	if err := t.written.claim(t.dir); err != nil {
 		return err
 	}
@@ -92,6 +93,7 @@ func (t *maildirTarget) add(m *outgoing, payload io.Reader) error {
 			err = os.Remove(filepath.Join(t.dir, "cur", old))
 		}
 	}
+	delete(t.earlier, name)
 	return err
 }
 
@@ -128,7 +130,11 @@ func (t *maildirTarget) letter(name string) rune {
 	return 0
 }
 
-func (t *maildirTarget) end(bool) error {
+func (t *maildirTarget) end(complete bool) error {
+	if complete && len(t.earlier) > 0 {
+		t.notes.add("%s also holds %d other messages, such as deleted ones or another account's; "+
+			"to leave them out, export to a new directory", t.dir, len(t.earlier))
+	}
 	return errors.Join(t.writeKeywords(), durable.Sync(filepath.Join(t.dir, "cur")), durable.Sync(t.dir))
 }
 
