@@ -152,21 +152,14 @@ func listIndirect(ctx context.Context, s *storage.Store, a storage.Account) (ite
 
 // listRedirects lists the colleagues whose rules or scripts name an account as a recipient.
 func listRedirects(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
-	redirects, err := feature.Select(`SELECT a.address, target FROM (SELECT account_id, address AS target FROM sieve_recipient
-		WHERE account_id IN (SELECT account_id FROM sieve_script WHERE active)
-		UNION SELECT account_id, lower(trim(forward)) FROM mail_filter
-		UNION SELECT account_id, lower(trim(t.value ->> 'value')) FROM mail_rules, json_tree(iif(json_valid(rules), rules, '[]')) t
-		WHERE instr(rules, 'forward') AND iif(t.type = 'object', t.value ->> 'do', '') = 'forward')
-		JOIN account a ON a.id = account_id WHERE a.id <> ? AND target <> '' ORDER BY 1, 2`)(ctx, s, a)
-
-	for _, item := range redirects {
-		to, err := reach.Resolve(ctx, s, item.Detail)
+	redirects, err := reach.Redirects(ctx, s)
+	for _, r := range redirects {
+		to, err := reach.Resolve(ctx, s, r.Target)
 		if err != nil {
 			return nil, err
 		}
-		if to.Route.Find(a.Address).Account == a.ID {
-			item.Scope = item.Name
-			items = append(items, item)
+		if r.Account != a.Address && to.Route.Find(a.Address).Account == a.ID {
+			items = append(items, feature.Item{Name: r.Account, Scope: r.Account, Detail: r.Target})
 		}
 	}
 	return items, err

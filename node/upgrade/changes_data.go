@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"zombiezen.com/go/sqlite"
@@ -35,6 +36,8 @@ func (t *trial) affectedData(ctx context.Context) error {
 			"mail is held for: %s; look through it with 'trivet spam held list'"},
 		{t.unread, "nobody can read the mail for: %s; see 'trivet preview ADDRESS' after the upgrade"},
 		{t.onlyOutside, "addresses of disabled accounts that lead only outside: %s; see 'trivet preview ADDRESS' after the upgrade"},
+		{t.chainedRules, "accounts whose rules now also forward what a colleague's rule or script has sent them: %s; " +
+			"ask their owners to check those rules"},
 		{t.selecting(leaversWhoShare), "disabled accounts that own shared calendars or address books: %s; " +
 			"after the upgrade, run 'trivet account offboard' before you remove them"},
 	} {
@@ -92,6 +95,27 @@ func (t *trial) onlyOutside(ctx context.Context) (addresses []string, _ error) {
 		}
 	}
 	return addresses, cmp.Or(err, linksErr)
+}
+
+// chainedRules lists the accounts that have a forwarding rule, and to which another account redirects.
+func (t *trial) chainedRules(ctx context.Context) (addresses []string, _ error) {
+	redirects, err := reach.Redirects(ctx, t.store)
+	reached := map[string]bool{}
+	for _, r := range redirects {
+		to, failure := reach.Resolve(ctx, t.store, r.Target)
+		err = cmp.Or(err, failure)
+		mailboxes, _ := to.Destinations()
+		for _, a := range mailboxes {
+			reached[a.Address] = reached[a.Address] || a.Address != r.Account
+		}
+	}
+
+	for _, r := range redirects {
+		if r.ByRule && reached[r.Account] {
+			addresses = append(addresses, r.Account)
+		}
+	}
+	return slices.Compact(addresses), err
 }
 
 // delegates names who may send as an account but lacks its calendar, and for whom a new grant would open more.

@@ -76,3 +76,17 @@ func TestTrialNamesAffectedData(t *testing.T) {
 		}
 	}
 }
+
+func TestTrialNamesChainedRules(t *testing.T) {
+	f, ctx := storagetest.NewFixture(t), t.Context()
+	f.SetLevel(16)
+	info, bob := f.AddAccount("info@example.org"), f.AddAccount("bob@example.org")
+	f.Must(storagetest.ErrorOf(f.CreateAlias(ctx, "bills@example.org", []string{info.Address, bob.Address})))
+	f.Must(f.SetFilters(ctx, info.ID, []storage.Filter{{Subject: "invoice", Forward: "bills@example.org"}}))
+	f.Must(f.SetFilters(ctx, bob.ID, []storage.Filter{{Subject: "invoice", Forward: "books@far.example"}}))
+
+	want := []string{"has sent them: bob@example.org;"}
+	if got, err := tryStored(ctx, f.Store, f.Store.Level()); err != nil || !slices.EqualFunc(got, want, strings.Contains) {
+		t.Errorf("got %q (%v), want lines with %q", got, err, want)
+	}
+}

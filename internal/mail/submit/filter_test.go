@@ -523,3 +523,47 @@ func TestInterruptedDeliveryIsNoDuplicate(t *testing.T) {
 		t.Errorf("%d IDs are tracked, want 0", n)
 	}
 }
+
+func TestRuleForwardsWhatARuleHasForwarded(t *testing.T) {
+	for target, want := range map[string]string{
+		"dan@far.example": "ann:INBOX bob:INBOX dan@far.example",
+		"ann@example.org": "ann:INBOX bob:INBOX",
+	} {
+		f := newFixture(t)
+		f.Must(f.SetFilters(t.Context(), f.ann.ID, []storage.Filter{{Subject: "offer", Forward: f.bob.Address}}))
+		f.Must(f.SetFilters(t.Context(), f.bob.ID, []storage.Filter{{Subject: "offer", Forward: target}}))
+		f.receive(arrival{})
+		f.want(want)
+	}
+}
+
+func TestChainedRulesSendOneCopy(t *testing.T) {
+	f := newFixture(t)
+	f.Must(storagetest.ErrorOf(f.CreateAlias(t.Context(), "bills@example.org", []string{f.ann.Address, f.bob.Address, "dan@far.example"})))
+	for _, a := range []storage.Account{f.ann, f.bob} {
+		f.Must(f.SetFilters(t.Context(), a.ID, []storage.Filter{{Subject: "offer", Forward: "bills@example.org"}}))
+	}
+	f.receive(arrival{})
+	f.want("ann:INBOX bob:INBOX dan@far.example")
+}
+
+func TestWhoHearsOfAFailedRedirect(t *testing.T) {
+	proven := func(m *Message) { m.Authentication = &Authentication{SPF: spf.Pass} }
+	for _, c := range []struct{ to, owner, sender string }{
+		{"ann", "bob@example.org", "=far.example=cat@example.org"},
+		{"team", "bob@example.org", "bob@example.org"},
+		{"team", "eve@far.example", "=far.example=eve@example.org"},
+	} {
+		f := newFixture(t)
+		f.Must(f.CreateGroup(t.Context(), storage.Group{Address: "team@example.org", Owner: c.owner,
+			Senders: storage.SendersAnyone, Members: []string{f.ann.Address}}))
+		f.script(f.ann, `redirect "bob@example.org";`)
+		f.script(f.bob, `redirect "dan@far.example";`)
+		f.receive(arrival{to: c.to, screen: proven})
+
+		got := f.Queued(storage.QueueFilter{})[0]
+		if !strings.HasSuffix(got.Message.Sender, c.sender) || got.Original != "rfc822;"+f.ann.Address {
+			t.Errorf("%v: %s hears of %s, want a report on ann", c, got.Message.Sender, got.Original)
+		}
+	}
+}

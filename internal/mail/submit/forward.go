@@ -36,8 +36,11 @@ func (r *router) rewrittenSender(ctx context.Context, domain string) (envelope.P
 	if r.from.IsNull() {
 		return r.from, nil
 	}
+	return r.senderIn(ctx, domain, cmp.Or(r.fetchedBy, r.from))
+}
 
-	sender := cmp.Or(r.fetchedBy, r.from)
+// senderIn rewrites an external sender into a hosted domain.
+func (r *router) senderIn(ctx context.Context, domain string, sender envelope.Path) (envelope.Path, error) {
 	to, err := r.store.Resolve(ctx, sender.String())
 
 	// A sender that is not a valid address is not local either.

@@ -16,7 +16,7 @@ import (
 	"trivet/storage/message"
 )
 
-// maxLocalRedirects limits how often scripts pass a copy on within one transaction.
+// maxLocalRedirects limits how often rules and scripts pass a copy on within one transaction.
 const maxLocalRedirects = 5
 
 // carryOutRedirect redirects the copy c if the limits allow it, and otherwise keeps it.
@@ -72,7 +72,7 @@ func (f *filterRun) addRedirect(
 	switch {
 	case repeated: // two accounts that redirect to each other must not both rely on the other
 		return sent && hops == 0, nil
-	case hops > 0 && (!byScript || len(state.redirects) >= sieve.MaxRedirects),
+	case hops > 0 && len(state.redirects) >= sieve.MaxRedirects,
 		hops == maxLocalRedirects, slices.Contains(from.redirectors, account):
 		return false, nil
 	}
@@ -87,6 +87,11 @@ func (f *filterRun) addRedirect(
 		if slices.ContainsFunc(m.copies, func(other messageCopy) bool { return other.key == c.key }) {
 			continue // a group gets one copy, however many filters lead to it
 		}
+		if !byScript && hops > 0 && c.notice == nil { // colleagues' rules may forward to each other
+			if c = m.withoutServed(c); c.isEmpty() {
+				continue
+			}
+		}
 		if err := f.replaceUnprovenAuthor(&c); err != nil {
 			return false, err
 		}
@@ -99,11 +104,12 @@ func (f *filterRun) addRedirect(
 		}
 
 		c.redirectors = append(slices.Clip(from.redirectors), account)
-		if written, _ := f.addresses(from, account); !c.forGroup {
-			c.external = withOriginal(c.external, cmp.Or(written...))
-		}
-		c.scripted = byScript
+		c.scripted = byScript || hops > 0
 		c.viaGroup = from.forGroup || from.viaGroup
+		if err := f.directReports(ctx, &c, from, account); err != nil {
+			return false, err
+		}
+
 		m.copies = append(m.copies, c)
 		sent = sent || c.notice == nil && len(c.accounts)+len(c.external) > 0
 	}
@@ -114,6 +120,46 @@ func (f *filterRun) addRedirect(
 
 	state.redirects[a.Target] = sent
 	return sent, nil
+}
+
+// withoutServed returns c without the recipients that get the message already.
+func (m *Message) withoutServed(c messageCopy) messageCopy {
+	accounts, external := map[int64]bool{}, map[string]bool{}
+	for _, other := range m.copies {
+		if other.notice != nil || other.refusal != nil {
+			continue
+		}
+		for _, id := range other.accounts {
+			accounts[id] = true
+		}
+		for _, to := range other.external {
+			external[to.Address] = true
+		}
+	}
+
+	c.accounts = slices.DeleteFunc(c.accounts, func(id int64) bool { return accounts[id] })
+	c.external = slices.DeleteFunc(c.external, func(to storage.OutboundRecipient) bool { return external[to.Address] })
+	return c
+}
+
+// directReports says who hears if an account's redirect c fails, and which address they read in place of its
+// target: a group's owner the member's, and any other sender the one that they wrote.
+func (f *filterRun) directReports(ctx context.Context, c, from *messageCopy, account int64) (err error) {
+	if c.forGroup || c.notice != nil {
+		return nil
+	}
+
+	c.reportedAs = c.by
+	if !from.forGroup {
+		written, _ := f.addresses(from, account)
+		c.reportedAs = cmp.Or(from.reportedAs, cmp.Or(written...))
+	}
+	c.external = withOriginal(c.external, c.reportedAs)
+
+	if c.viaGroup && !from.sender.IsNull() {
+		c.sender, err = f.senderIn(ctx, textutil.DomainOf(c.by), from.sender)
+	}
+	return err
 }
 
 // redirect returns the copies for the nth target to which an account redirects the message. There

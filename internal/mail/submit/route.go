@@ -35,7 +35,7 @@ type messageCopy struct {
 	rewritten   bool             // header has another author
 	refusal     *Error           // if not nil, the copy has failed, and is queued only to be reported
 	returned    []byte           // if not nil, the copy is this earlier message, which another server has returned
-	viaGroup    bool             // redirected from a group's copy
+	viaGroup    bool             // redirected from a group's copy, whose sender it keeps
 	subscribed  bool             // each external recipient gets a personal unsubscribe link
 	header      []byte           // replaces the header of the message, unless nil
 	structure   *message.Message // MIME structure of the message with the modified header
@@ -45,9 +45,10 @@ type messageCopy struct {
 	decisions   []scripts.Decision  // of the accounts' rules and scripts
 	redirectors []int64             // the accounts whose filters have passed the copy on, in order
 	target      string              // the address to which it was redirected
+	reportedAs  string              // the address that a bounce names in place of the target
 	written     []string            // the addresses that have led to the copy for a group or a redirect
 	submission  *storage.Submission // counts the copy against an account's hourly limit
-	scripted    bool                // a script has added the copy
+	scripted    bool                // a script has added the copy, or may have led to it
 	edit        string              // distinguishes from its original a copy for one account, such as one that its script has edited
 }
 
