@@ -211,6 +211,7 @@ func TestLimitThatComputesNull(t *testing.T) {
 		{"INSERT INTO lists VALUES (1), (2), (3)", ""},
 		{"SELECT id FROM lists ORDER BY id OFFSET 1 LIMIT (CASE WHEN 0 = 0 THEN NULL ELSE 1 END)", "2; 3"},
 		{"SELECT id FROM lists ORDER BY id LIMIT nullif(2, 0) OFFSET nullif(0, 0)", "1; 2"},
+		{"SELECT id FROM lists ORDER BY id LIMIT 1 OFFSET NULL", "1"},
 		{"CREATE TABLE lenient (id INTEGER PRIMARY KEY)", ""},
 		{"SELECT id FROM lenient LIMIT nullif(0, 0)", "42804"},
 	})

@@ -545,10 +545,11 @@ func (b *binder) paging(q *syntax.Query, to destination, computesSkipped bool) (
 		}
 
 		v := b.coerce(b.expr(n), b.sharedType(types.Int8))
-		_, isLiteral := n.(*syntax.Literal)
+		literal, _ := n.(*syntax.Literal)
+		isNumber := literal != nil && literal.Kind == syntax.Number
 		if b.parsedAsPostgreSQL() {
 			b.rowCount(v, clause)
-		} else if v.isParam() || !isLiteral && b.untypedIsPostgreSQL() && !b.databaseIsPostgreSQL() {
+		} else if v.isParam() || !isNumber && b.untypedIsPostgreSQL() && !b.databaseIsPostgreSQL() {
 			b.Wrap("coalesce(", n, ", "+otherwise+")")
 		}
 		return b.Text(n)
