@@ -243,3 +243,18 @@ func TestBrowserPasteKeepsMeaning(t *testing.T) {
 	d.sendByKeys()
 	d.bobGets("\n| 5", "~~not~~", "4. Agreed")
 }
+
+func TestBrowserPasteKeepsColumns(t *testing.T) {
+	t.Parallel()
+	d := newMailDayOf(t, 2)
+	d.Open("/mail/compose?subject=Debts&to=bob@" + domain)
+	d.Do("paste", browser.Click("#write:not([inert]) .paper"), chromedp.Evaluate[chromedp.Void](`{
+		const clipboardData = new DataTransfer();
+		clipboardData.setData("text/plain", "\tPaid    Owed\r\n<i>\t100\r\n Bo\t\t250");
+		document.activeElement.dispatchEvent(new ClipboardEvent("paste", { clipboardData }));
+	}`))
+	d.Text("250")
+
+	d.sendByKeys()
+	d.bobGets("\n        Paid    Owed", "\n<i>     100", "\n Bo             250")
+}

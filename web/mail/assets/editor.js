@@ -134,14 +134,16 @@ export function edit(host) {
     if (next) (e.preventDefault(), getSelection().setPosition(next, 0));
   });
   paper.addEventListener("paste", async (e) => {
-    const html = e.clipboardData.getData("text/html");
+    let html = e.clipboardData.getData("text/html");
     const files = [...e.clipboardData.files], words = html && e.clipboardData.getData("text/plain");
     if (!words && files.length && files.every((file) => file.type.startsWith("image/"))) {
       return e.preventDefault(), insertPictures(files);
     }
+    const text = e.clipboardData.getData("text/plain");
+    // The browser would keep tabs by an inline style, which the page's policy forbids.
+    if (!html && /\t| {2}/.test(text)) html = `<span style="white-space:pre">${new Option(text).innerHTML}</span>`;
     if (!html) return;
     e.preventDefault();
-    const text = e.clipboardData.getData("text/plain");
     try {
       const answer = await fetch("/mail/tidy", { method: "POST", body: new URLSearchParams({ html }) });
       if (!answer.ok) throw answer;

@@ -25,6 +25,7 @@ func TestTidy(t *testing.T) {
 		{"<pre>  a\n    b</pre>", "<pre>  a\n    b</pre>", "  a\n    b\n"},
 		{"&nbsp; x<div>y</div>", "", "  x\ny\n"},
 		{`<p style="white-space:pre"><span>a </span><span> b</span></p>`, "", "a  b\n"},
+		{"<p>\n<b>\na</b> b</p>", "<p><b>a</b> b</p>", "a b\n"},
 		{"x<div>-- </div>Ann", "x<div>-- </div>Ann", "x\n-- \nAnn\n"},
 		{strings.Repeat("<div>", 600) + "x", "", "\n"},
 	} {

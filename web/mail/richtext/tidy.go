@@ -144,6 +144,7 @@ func (t *tidier) node(n *html.Node, in surroundings) {
 	case n.Type != html.ElementNode, s["display"] == "none", hasAttribute(n, "hidden"):
 	case n.DataAtom == atom.Img && isPicture:
 		t.WriteString(picture.HTML(attribute(n, "alt")))
+		t.column++
 	case n.DataAtom == atom.Input:
 		t.text(shownInput(n), in)
 	case slices.Contains(unwritable, n.Data):
@@ -171,6 +172,9 @@ func (t *tidier) text(text string, in surroundings) {
 			line = hardened(line, t.column)
 		} else {
 			line = collapsed(softened(line, t.column))
+		}
+		if t.column == 0 { // a browser would paste this space as indentation
+			line = strings.TrimPrefix(line, " ")
 		}
 
 		t.column += utf8.RuneCountInString(line)
@@ -201,7 +205,7 @@ func (t *tidier) element(n *html.Node, s style, in surroundings) {
 	}
 	in.pre = in.pre || n.DataAtom == atom.Pre
 	if space := s["white-space"]; space != "" {
-		in.lines = strings.HasPrefix(space, "pre")
+		in.lines = strings.HasPrefix(space, "pre") || space == "break-spaces"
 		in.spaces = in.lines && space != "pre-line"
 	}
 
