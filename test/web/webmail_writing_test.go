@@ -250,11 +250,12 @@ func TestBrowserPasteKeepsColumns(t *testing.T) {
 	d.Open("/mail/compose?subject=Debts&to=bob@" + domain)
 	d.Do("paste", browser.Click("#write:not([inert]) .paper"), chromedp.Evaluate[chromedp.Void](`{
 		const clipboardData = new DataTransfer();
-		clipboardData.setData("text/plain", "\tPaid    Owed\r\n<i>\t100\r\n Bo\t\t250");
+		clipboardData.setData("text/plain", "\tPaid    Owed\r\n<i>\t100\r\n Bo\t\t250\r\n");
 		document.activeElement.dispatchEvent(new ClipboardEvent("paste", { clipboardData }));
 	}`))
 	d.Text("250")
+	d.TypeAhead("Thanks")
 
 	d.sendByKeys()
-	d.bobGets("\n        Paid    Owed", "\n<i>     100", "\n Bo             250")
+	d.bobGets("\n        Paid    Owed", "\n<i>     100", "\n Bo             250", "\nThanks")
 }

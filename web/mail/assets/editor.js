@@ -141,13 +141,15 @@ export function edit(host) {
     }
     const text = e.clipboardData.getData("text/plain");
     // The browser would keep tabs by an inline style, which the page's policy forbids.
-    if (!html && /\t| {2}/.test(text)) html = `<span style="white-space:pre">${new Option(text).innerHTML}</span>`;
+    const spaced = !html && !files.length && /\t| {2}/.test(text);
+    if (spaced) html = `<span style="white-space:pre">${new Option(text.replace(/\r?\n$/, "").replace(/ $/, "\u00a0")).innerHTML}</span>`;
     if (!html) return;
     e.preventDefault();
     try {
       const answer = await fetch("/mail/tidy", { method: "POST", body: new URLSearchParams({ html }) });
       if (!answer.ok) throw answer;
       run("insertHTML", await answer.text());
+      if (spaced && text.endsWith("\n")) run("insertLineBreak");
       if (answer.headers.has("Trivet-Omitted")) say(tools.dataset.omitted);
     } catch {
       run("insertText", text);

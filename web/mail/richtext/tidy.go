@@ -117,7 +117,8 @@ type tidier struct {
 	strings.Builder
 	classes map[string]style
 	lost    bool
-	column  int // the characters in the current line
+	column  int  // the characters in the current line
+	ownLine bool // the line began in this HTML, which may be pasted after other text
 }
 
 // surroundings describes the ancestors of a node.
@@ -166,14 +167,14 @@ func (t *tidier) text(text string, in surroundings) {
 	for i, line := range strings.Split(text, "\n") {
 		if i > 0 {
 			t.WriteString("<br>")
-			t.column = 0
+			t.beginLine()
 		}
 		if in.spaces {
 			line = hardened(line, t.column)
 		} else {
 			line = collapsed(softened(line, t.column))
 		}
-		if t.column == 0 { // a browser would paste this space as indentation
+		if t.column == 0 && t.ownLine { // a browser would paste this space as indentation
 			line = strings.TrimPrefix(line, " ")
 		}
 
@@ -181,6 +182,8 @@ func (t *tidier) text(text string, in surroundings) {
 		t.WriteString(html.EscapeString(line))
 	}
 }
+
+func (t *tidier) beginLine() { t.column, t.ownLine = 0, true }
 
 // breaksLine lists the elements whose start and end begin a line.
 var breaksLine = strings.Fields("br p div li blockquote pre h1 h2 h3 hr td th caption")
@@ -212,8 +215,8 @@ func (t *tidier) element(n *html.Node, s style, in surroundings) {
 	name := nameFor(n, s, in.layout)
 	t.lost = t.lost || (name == "td" || name == "tr") && s.shaded()
 	if slices.Contains(breaksLine, name) {
-		t.column = 0
-		defer func() { t.column = 0 }()
+		t.beginLine()
+		defer t.beginLine()
 	}
 
 	tags := slices.Concat(in.pending, s.formatting(n, name))
