@@ -191,8 +191,9 @@ func besidePostgreSQL(t *testing.T) {
 			INSERT INTO item (k, v) SELECT 'key' || i, 'value' FROM n;`, "-t1")
 	}
 	rate := func(server, statement string, clients int) float64 {
-		return pgbench(t, server, "\\set i random(1, 20000)\n"+statement, "-Mprepared", "-T2",
-			fmt.Sprint("-c", clients))
+		seconds := 2 + clients/20 // the clients log in one by one within this time
+		return pgbench(t, server, "\\set i random(1, 20000)\n"+statement, "-Mprepared",
+			fmt.Sprint("-T", seconds), fmt.Sprint("-c", clients))
 	}
 	compare := func(name, statement string, clients int) {
 		inTurns(t, fmt.Sprintf("pgbench: %s, -c %d, a second", name, clients), ours, theirs,
