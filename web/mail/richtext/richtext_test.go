@@ -26,6 +26,7 @@ func TestTidy(t *testing.T) {
 		{"&nbsp; x<div>y</div>", "", "  x\ny\n"},
 		{`<p style="white-space:pre"><span>a </span><span> b</span></p>`, "", "a  b\n"},
 		{"<p>\n<b>\na</b> b</p>", "<p><b>a</b> b</p>", "a b\n"},
+		{"\n<span>&nbsp;x</span>", "", " x\n"},
 		{"<b> a</b>", "<b> a</b>", "a\n"},
 		{"x<div>-- </div>Ann", "x<div>-- </div>Ann", "x\n-- \nAnn\n"},
 		{strings.Repeat("<div>", 600) + "x", "", "\n"},

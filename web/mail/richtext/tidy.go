@@ -174,7 +174,7 @@ func (t *tidier) text(text string, in surroundings) {
 		} else {
 			line = collapsed(softened(line, t.column))
 		}
-		if t.column == 0 && t.ownLine { // a browser would paste this space as indentation
+		if t.column == 0 && (t.ownLine || t.Len() == 0) { // a browser would paste this space as indentation
 			line = strings.TrimPrefix(line, " ")
 		}
 
