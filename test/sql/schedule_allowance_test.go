@@ -43,7 +43,8 @@ func (c *comparison) allowance(session int, waiters []int) string {
 	case (want == stillWaits || got == stillWaits && !strings.Contains(sql, plainRead)) && c.timesSent(plainRead) > 0 && c.timesSent("ALTER") > 0:
 		return "plain readers take no lock"
 	case got == stillWaits && strings.Contains(sql, "CREATE INDEX") && c.timesSent("CREATE INDEX") > 1,
-		got == "error 40P01" && strings.Contains(sql, "CREATE INDEX") && slices.ContainsFunc(waiters, c.hasBuiltIndex):
+		got == "error 40P01" && strings.Contains(sql, "CREATE INDEX") && c.hasLocked(session) &&
+			slices.ContainsFunc(waiters, c.hasBuiltIndex):
 		return "the indexes of a table are built in turn"
 	case isViolation(want) && (got == stillWaits || got == "error 40P01"),
 		want == stillWaits && isViolation(got) && c.timesSent("DELETE FROM cart") > 0:
