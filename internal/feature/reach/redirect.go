@@ -5,8 +5,8 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/feature"
 	"trivet/storage"
+	"trivet/storage/engine"
 )
 
 // Redirect is an address to which an account's rules or its active script send mail.
@@ -17,7 +17,7 @@ type Redirect struct {
 
 // Redirects returns those of all accounts, sorted. It misses the addresses that a script computes.
 func Redirects(ctx context.Context, s *storage.Store) ([]Redirect, error) {
-	return feature.Query(ctx, s, `SELECT a.address, target, max(by_rule) FROM (
+	return engine.List(ctx, s.Core.(*engine.Engine), `SELECT a.address, target, max(by_rule) FROM (
 		SELECT account_id, address AS target, 0 AS by_rule FROM sieve_recipient
 		WHERE account_id IN (SELECT account_id FROM sieve_script WHERE active)
 		UNION SELECT account_id, lower(trim(forward)), 1 FROM mail_filter
