@@ -275,7 +275,7 @@ func TestVacation(t *testing.T) {
 		"list":             {"a2@far.example", to + "List-Id: <x.y>\r\n"},
 		"bulk":             {"a3@far.example", to + "Precedence: Bulk\r\n"},
 		"automatic":        {"a4@far.example", to + "Auto-Submitted: auto-replied; x\r\n"},
-		"asked not to":     {"a5@far.example", to + "X-Auto-Response-Suppress: OOF\r\n"},
+		"asked not to":     {"a5@far.example", to + "X-Auto-Response-Suppress: DR, OOF\r\n"},
 		"owner-":           {"owner-a6@far.example", to},
 		"-request":         {"a7-request@far.example", to},
 		"daemon":           {"MAILER-DAEMON@far.example", to},
@@ -293,7 +293,7 @@ func TestVacation(t *testing.T) {
 	try("Cat@far.example", "Subject: =?utf-8?q?Gr=C3=BC=C3=9Fe?=\r\nAuto-Submitted: no\r\n"+to)
 	try("cat@FAR.example", to)
 	try("eve@far.example", "Subject: =?utf-8?q?x=0D=0ABcc:_victim@far.example?=\r\nMessage-ID: <a\x0bb>\r\n"+to)
-	try("dan@far.example", "Cc: bob+x@example.org\r\n")
+	try("dan@far.example", "Cc: bob+x@example.org\r\nX-Auto-Response-Suppress: DR, RN, NRN\r\n")
 
 	if got := f.addresses(t); got != "Cat@far.example dan@far.example eve@far.example" {
 		t.Fatalf("answered: %s, want Cat@far.example dan@far.example eve@far.example", got)

@@ -301,7 +301,7 @@ func summarize(header []byte) (s headerSummary) {
 		case f.Is("Precedence"):
 			s.automatic = s.automatic || equalsAny(f.Value(), "bulk", "list", "junk", "auto_reply")
 		case len(f.Name) > 5 && strings.EqualFold(string(f.Name[:5]), "List-"),
-			f.Is("X-Auto-Response-Suppress") && !equalsAny(f.Value(), "none"):
+			f.Is("X-Auto-Response-Suppress") && suppressesReplies(f.Value()):
 			s.automatic = true
 		case f.Is("Message-ID") && messageIDSyntax.MatchString(f.Value()):
 			s.id = f.Value()
@@ -316,6 +316,13 @@ func summarize(header []byte) (s headerSummary) {
 		}
 	}
 	return s
+}
+
+// suppressesReplies reports whether an X-Auto-Response-Suppress declines more than delivery and read receipts.
+func suppressesReplies(value string) bool {
+	return slices.ContainsFunc(strings.Split(value, ","), func(kind string) bool {
+		return !equalsAny(kind, "None", "DR", "RN", "NRN")
+	})
 }
 
 // equalsAny reports whether value is one of the words, ignoring case and surrounding space.
