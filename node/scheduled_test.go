@@ -237,4 +237,10 @@ func TestLockStopsAllScheduledMail(t *testing.T) {
 	if locked.Scheduled != 3 || len(waiting) != 0 || receipt.State != "failed" || status.Held != 1 {
 		t.Errorf("%d stopped, %d waiting, %d rows held, request %+v", locked.Scheduled, len(waiting), status.Held, receipt)
 	}
+
+	await.True(t, "the inbox has notices of the webmail's message and of JMAP's", func() bool {
+		inbox, err := n.Store.Mailbox(ctx, account.ID, storage.Inbox)
+		ann.must(err)
+		return inbox.Messages == 2
+	})
 }

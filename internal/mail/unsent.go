@@ -30,6 +30,21 @@ func (d *dispatch) refuse(ctx context.Context, problem string) error {
 	return s.store.EndOutbox(ctx, d.entry.ID, problem)
 }
 
+// StopOutgoing keeps an entry of the outbox from being sent. It tells the author afterwards, so that
+// a failed notice cannot let the message go out.
+func (s *Service) StopOutgoing(ctx context.Context, o storage.Outgoing, reason string) error {
+	if err := s.store.EndOutbox(ctx, o.ID, reason); err != nil {
+		return err
+	}
+
+	account, err := s.store.Account(ctx, o.Account)
+	if err != nil {
+		return err
+	}
+	d := &dispatch{author: s.For(account), entry: o}
+	return d.reportRefusal(ctx, reason)
+}
+
 func (d *dispatch) reportRefusal(ctx context.Context, problem string) error {
 	draft, err := d.author.Message(ctx, d.draft())
 	if isNotFound(err) {

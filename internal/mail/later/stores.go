@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"trivet/internal/feature/sqlmail/state"
+	service "trivet/internal/mail"
 	"trivet/internal/mail/submissions"
 	"trivet/storage"
 	"trivet/storage/mailbox"
@@ -59,7 +60,7 @@ func (d draft) cancel(ctx context.Context, s *storage.Store) error {
 }
 
 func (d draft) stop(ctx context.Context, s *storage.Store, reason string) error {
-	return s.EndOutbox(ctx, d.ID, reason)
+	return service.New(service.Config{Store: s}).StopOutgoing(ctx, storage.Outgoing(d), reason)
 }
 
 // hold is a submission by JMAP. It returns to its author's inbox if it is stopped.
