@@ -35,9 +35,10 @@ type Offboarded struct {
 // the others.
 func (p Accounts) offboard(ctx context.Context, in OffboardRequest) (out Offboarded, err error) {
 	var before View
-	out.View, err = p.change(ctx, in.Address, func(v View) error {
+	var d feature.Departure
+	out.View, err = p.change(ctx, in.Address, func(v View) (err error) {
 		before = v
-		d, err := p.newDeparture(ctx, v.Account, in)
+		d, err = p.newDeparture(ctx, v.Account, in)
 		if err != nil {
 			return err
 		}
@@ -59,18 +60,14 @@ func (p Accounts) offboard(ctx context.Context, in OffboardRequest) (out Offboar
 		return out, err
 	}
 
-	frozen, err := p.frozenMeetings(ctx, in.Successor)
-	out.Effects = append(out.Effects, frozen...)
-	return out, err
+	frozen, frozenErr := p.frozenMeetings(ctx, d.Successor)
+	idle, err := p.idleAddresses(ctx, d, before)
+	out.Effects = slices.Concat(out.Effects, frozen, ownAddresses(out.View), idle)
+	return out, cmp.Or(frozenErr, err)
 }
 
-func (p Accounts) frozenMeetings(ctx context.Context, successor string) (all []feature.Dependent, _ error) {
-	a, err := p.Store.AccountByAddress(ctx, successor)
-	if err != nil {
-		return nil, err
-	}
-
-	groups, err := p.Calendars.For(a).ClosedGroups(ctx)
+func (p Accounts) frozenMeetings(ctx context.Context, successor storage.Account) (all []feature.Dependent, _ error) {
+	groups, err := p.Calendars.For(successor).ClosedGroups(ctx)
 	for _, group := range groups {
 		all = append(all, feature.Dependent{Kind: "frozen-meetings", Name: group, Fate: feature.Passes})
 	}
