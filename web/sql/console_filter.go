@@ -15,13 +15,13 @@ import (
 type filter struct{ Column, Value string }
 
 // tests lists the operators that a test may begin with, longer ones first.
-var tests = [...]string{"<=", ">=", "!=", "<", ">", "="}
+var tests = [...]string{"<=", ">=", "!=", "<>", "<", ">", "="}
 
 // split returns the operator of a test, if it has one, and its operand.
 func (f filter) split() (operator, operand string) {
 	for _, operator := range tests {
 		if operand, is := strings.CutPrefix(f.Value, operator); is {
-			return operator, strings.TrimSpace(operand)
+			return strings.Replace(operator, "<>", "!=", 1), strings.TrimSpace(operand)
 		}
 	}
 	return "", f.Value
