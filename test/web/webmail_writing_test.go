@@ -135,6 +135,36 @@ func TestBrowserWritingWithinAConversation(t *testing.T) {
 	d.writes("As you said before")
 }
 
+func TestBrowserAnswersBetweenQuotedLines(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range map[string]string{
+		"by the browser's command": "true",
+		"without it":               "document.execCommand = () => false, true",
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newMailDayOf(t, 1)
+			d.node.Put("admin", "INBOX", 0, "From: bob@"+domain+"\nSubject: Questions\n\n> Who?\nWhen? Where?\nWhy?\n")
+			d.Open("/mail/search?q=questions")
+			d.holds(`$(".live")`)
+			d.TypeAhead("jrSee below")
+			d.writes("See below")
+			d.holds("%s", prepare)
+
+			for _, line := range [][2]string{{"Who?", "Me"}, {"When?", "Now"}, {"Why?", "For fun"}} {
+				d.holds(`(() => {
+					const question = %q, texts = document.createTreeWalker($(".paper"), NodeFilter.SHOW_TEXT);
+					while (!texts.nextNode().data.startsWith(question));
+					return getSelection().setPosition(texts.currentNode, question.length), true;
+				})()`, line[0])
+				d.TypeAhead(kb.Enter + line[1])
+			}
+
+			d.sendByKeys()
+			d.bobGets("> Who?\r\nMe\r\n> When?\r\nNow\r\n>", "Where?\r\n> Why?\r\nFor fun")
+		})
+	}
+}
+
 // Text and files survive the end of the session, a reload and another account's login.
 func TestBrowserWritingOutlivesTheSession(t *testing.T) {
 	t.Parallel()

@@ -1,5 +1,6 @@
 // The editor of the webmail: what stands in the text field, with formatting. The server tidies whatever comes in and goes out.
 import { say } from "asset:app.js";
+import { splitQuotesOnEnter } from "asset:blockquote.js";
 
 const run = (command, value) => document.execCommand(command, false, value);
 
@@ -54,6 +55,7 @@ export function edit(host) {
   const focused = document.activeElement === plain;
   plain.hidden = true;
   host.append(paper);
+  splitQuotesOnEnter(paper);
   tools.hidden = false;
   run("defaultParagraphSeparator", "div");
   run("styleWithCSS", false);
