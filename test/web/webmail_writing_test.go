@@ -139,7 +139,8 @@ func TestBrowserAnswersBetweenQuotedLines(t *testing.T) {
 	t.Parallel()
 	for name, prepare := range map[string]string{
 		"by the browser's command": "true",
-		"without it":               "document.execCommand = () => false, true",
+		"without it": `document.execCommand = (command, ...rest) => command !== "insertNewlineInQuotedContent" &&
+			Document.prototype.execCommand.call(document, command, ...rest), true`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newMailDayOf(t, 1)

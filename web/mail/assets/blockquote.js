@@ -3,28 +3,68 @@
 // sent as the other person's words.
 
 /**
+ * Removes what a cut has left empty along one edge of an element, or the element itself.
+ * @param {Node | null} node
+ * @param {"firstChild" | "lastChild"} edge
+ */
+function prune(node, edge) {
+  if (!(node instanceof Element) || node.matches("img, hr, table")) return;
+
+  node.normalize();
+  if (node[edge]?.nodeValue?.trim() === "") node[edge].remove();
+  prune(node[edge], edge);
+  if (!node.children.length && !node.textContent?.trim()) node.remove();
+}
+
+/** @param {Element} list */
+const countItems = (list) => list.querySelectorAll(":scope > li").length;
+
+/**
  * Splits a quotation at the caret, and moves the caret to a new line between the halves.
+ * One command replaces the quotation with a split copy, so that the user can undo the split.
  * @param {Element} quote
  * @param {Selection} selection
  */
 function split(quote, selection) {
-  selection.deleteFromDocument();
-  const rest = selection.getRangeAt(0).cloneRange();
-  rest.setEndAfter(quote);
-
-  const line = document.createElement("div");
-  line.append(document.createElement("br"));
-  quote.after(line, rest.extractContents());
-  for (const half of [quote, line.nextElementSibling]) {
-    if (!half?.textContent && !half?.querySelector("img")) half?.remove();
+  const cut = selection.getRangeAt(0).cloneRange();
+  const table = [...quote.querySelectorAll("table")].find(
+    (e) => e.contains(cut.startContainer) || e.contains(cut.endContainer),
+  );
+  if (table) {
+    cut.setEndAfter(table); // a cut would shift its columns
+    cut.collapse();
   }
 
+  const copy = document.createElement("div");
+  copy.innerHTML = '<div id="answer-line"><br></div>';
+  const half = new Range();
+  half.selectNode(quote);
+  half.setEnd(cut.startContainer, cut.startOffset);
+  copy.prepend(half.cloneContents());
+  prune(copy.firstChild, "lastChild");
+
+  half.selectNode(quote);
+  half.setStart(cut.endContainer, cut.endOffset);
+  const rest = half.cloneContents();
+  const lists = [...rest.querySelectorAll("ol")];
+  const originals = [...quote.querySelectorAll("ol")].filter((list) => half.intersectsNode(list));
+  prune(rest.firstChild, "firstChild");
+  for (const [i, list] of lists.entries())
+    list.start += countItems(originals[i]) - countItems(list);
+  copy.append(rest);
+
+  selection.getRangeAt(0).selectNode(quote);
+  document.execCommand("insertHTML", false, copy.innerHTML);
+
+  const line = document.getElementById("answer-line");
+  line?.removeAttribute("id");
+  line?.querySelector("br:has(+ br)")?.remove(); // Firefox adds a break to the last line it inserts
   selection.setPosition(line, 0);
-  line.dispatchEvent(new Event("input", { bubbles: true }));
 }
 
 /**
- * Lets Enter split the quotations that an editor has now. Those that the user adds continue.
+ * Lets Enter split the quotations that an editor has now. One that the user adds continues,
+ * until the draft is opened again.
  * @param {HTMLElement} paper
  */
 export function splitQuotesOnEnter(paper) {
