@@ -274,3 +274,19 @@ func TestAuthorIsToldOfEachRefusalOnce(t *testing.T) {
 	f.after(time.Minute)
 	f.want("notices after another refusal", len(inbox()), 2)
 }
+
+func TestAuthorIsToldOfAStop(t *testing.T) {
+	for claimed, want := range map[bool]string{false: "was not sent", true: "may not have been sent"} {
+		f := newFixture(t)
+		id := f.submit(f.ann, "Offer", 0)
+		if claimed {
+			f.Must(f.ClaimOutbox(f.ctx, id, claimTimeout))
+		}
+
+		f.Must(f.service.StopOutgoing(f.ctx, must(f.Outbox(f.ctx, f.ann.Account.ID))[0], "Locked"))
+		f.after(2 * claimTimeout)
+		f.want("submissions", len(f.sent), 0)
+		f.want("problems", f.problems(f.ann), `["Locked"]`)
+		f.want("notice", f.contents(f.ann, "INBOX"), "A scheduled message "+want)
+	}
+}

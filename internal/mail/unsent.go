@@ -37,16 +37,30 @@ func (s *Service) StopOutgoing(ctx context.Context, o storage.Outgoing, reason s
 		return err
 	}
 
+	if err := s.reportStop(ctx, o, reason); err != nil && !isNotFound(err) {
+		s.log.Warn("cannot tell an author that a message was stopped", "account", o.Account, "error", err)
+	}
+	return nil
+}
+
+func (s *Service) reportStop(ctx context.Context, o storage.Outgoing, reason string) error {
 	account, err := s.store.Account(ctx, o.Account)
 	if err != nil {
 		return err
 	}
+
 	d := &dispatch{author: s.For(account), entry: o}
-	return d.reportRefusal(ctx, reason)
+	subject, err := d.subject(ctx)
+	if err != nil {
+		return err
+	}
+
+	t := notice.Texts(ctx, s.store, o.Account)
+	return d.notify(ctx, t(d.outcome()+".subject"), t(d.outcome()+".stopped", subject, reason))
 }
 
 func (d *dispatch) reportRefusal(ctx context.Context, problem string) error {
-	draft, err := d.author.Message(ctx, d.draft())
+	subject, err := d.subject(ctx)
 	if isNotFound(err) {
 		return d.reportMissingDraft(ctx)
 	}
@@ -55,20 +69,30 @@ func (d *dispatch) reportRefusal(ctx context.Context, problem string) error {
 	}
 
 	t := notice.Texts(ctx, d.author.store, d.entry.Account)
-	subject := message.DecodeHeader(draft.ParseEnvelope().Subject)
 	return d.notify(ctx, t("unsent.subject"), t("unsent.refused", subject, problem))
 }
 
-// reportMissingDraft tells the author that the draft was gone when it was due. After an earlier
-// claim, the draft may be gone because it was sent.
+// reportMissingDraft tells the author that the draft was gone when it was due.
 func (d *dispatch) reportMissingDraft(ctx context.Context) error {
-	outcome := "unsent"
-	if d.entry.Claimed {
-		outcome = "uncertain"
-	}
-
 	t := notice.Texts(ctx, d.author.store, d.entry.Account)
-	return d.notify(ctx, t(outcome+".subject"), t(outcome+".draft", d.entry.Due.UTC().Format("2006-01-02 15:04 MST")))
+	due := d.entry.Due.UTC().Format("2006-01-02 15:04 MST")
+	return d.notify(ctx, t(d.outcome()+".subject"), t(d.outcome()+".draft", due))
+}
+
+// outcome returns the prefix of a notice's texts. After an earlier claim, the message may have been sent.
+func (d *dispatch) outcome() string {
+	if d.entry.Claimed {
+		return "uncertain"
+	}
+	return "unsent"
+}
+
+func (d *dispatch) subject(ctx context.Context) (string, error) {
+	draft, err := d.author.Message(ctx, d.draft())
+	if err != nil {
+		return "", err
+	}
+	return message.DecodeHeader(draft.ParseEnvelope().Subject), nil
 }
 
 // notify puts the notice about the entry into the author's inbox.
