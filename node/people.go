@@ -21,9 +21,9 @@ func (n *Node) mountSignOn() error {
 }
 
 func (n *Node) accountsFeature() feature.Part {
-	lock := func(ctx context.Context, address string) (int, error) {
+	lock := func(ctx context.Context, address string) (held, scheduled int, _ error) {
 		locked, err := n.access.Lock(ctx, control.Named{Name: address})
-		return locked.Held, err
+		return locked.Held, locked.Scheduled, err
 	}
 	return accountpart.Accounts{Replica: n.Replica, Mail: n.mail, Calendars: n.calendars.Service, Lock: lock}.Feature()
 }

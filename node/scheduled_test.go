@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/internal/feature/sqlmail"
 	"trivet/internal/mail"
 	"trivet/internal/mail/later"
@@ -243,4 +244,18 @@ func TestLockStopsAllScheduledMail(t *testing.T) {
 		ann.must(err)
 		return inbox.Messages == 2
 	})
+}
+
+func TestOffboardCountsScheduledMail(t *testing.T) {
+	t.Parallel()
+	v, _, _, _ := newVisitors(t)
+	ann := newAuthor(t, v, "ann@example.org")
+	ann.schedule(time.Hour)
+
+	var result accountpart.Offboarded
+	in := accountpart.OffboardRequest{Address: "ann@example.org", Successor: "other@example.org"}
+	ann.must(control.NewClient(v.node.Dir).Ask(t.Context(), accountpart.Offboard.Name, in, &result))
+	if result.Scheduled != 3 {
+		t.Errorf("%d messages were stopped, want 3", result.Scheduled)
+	}
 }

@@ -38,8 +38,11 @@ func TestDomainAdministratorStaysWithinDomains(t *testing.T) {
 	n.Has(offboard(), "403 ", "that you do not administer")
 	n.Run("site remove club")
 
-	n.Has(offboard(), "Locked out and handed over")
+	n.Run("domain set a.example --catch-all kim@a.example")
+	n.Run("domain set b.example --catch-all kim@a.example")
+	n.Has(offboard(), "Locked out and handed over", "*@a.example", "!*@b.example")
 	n.Run("group show team@a.example", "!kim@")
+	n.Has(dora.Post("/admin/accounts/"+staff("kim"), "do=account-disable&address=kim@a.example"), "does not undo a departure")
 
 	n.Run("alias add orders@b.example dora@a.example eve@b.example")
 	n.Run("database add shop --owner eve@b.example")

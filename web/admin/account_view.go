@@ -57,6 +57,14 @@ func (v accountView) Forwards() bool {
 // wholeSystem is the scope of the entries that no domain's administrator may change.
 const wholeSystem = "*"
 
+// sees reports whether the visitor may know of an entry that is part of an address or a domain.
+func (s scope) sees(partOf string) bool {
+	return partOf == "" || partOf == wholeSystem || s.has(partOf)
+}
+
+// Sees is [scope.sees] for templates.
+func (v view) Sees(partOf string) bool { return v.scope.sees(partOf) }
+
 // mayChange reports whether the visitor administers the address or domain that an entry is part of.
 func (c *call) mayChange(e accountEntry) bool {
 	if c.scope.all || e.Scope == "" {
@@ -68,7 +76,7 @@ func (c *call) mayChange(e accountEntry) bool {
 // accountView leaves out the entries of others' domains, and the IDs of those that the visitor may not remove.
 func (c *call) accountView(address string) (v accountView, _ error) {
 	err := c.ask("account.show", object{"name": address, "details": true}, &v)
-	foreign := func(e accountEntry) bool { return e.Scope != "" && e.Scope != wholeSystem && !c.scope.has(e.Scope) }
+	foreign := func(e accountEntry) bool { return !c.scope.sees(e.Scope) }
 	v.Entries, v.Shared = slices.DeleteFunc(v.Entries, foreign), slices.DeleteFunc(v.Shared, foreign)
 
 	for i, e := range v.Entries {

@@ -11,7 +11,7 @@ import (
 )
 
 // filter restricts a column to a value picked in a facet, or by a typed test: "> 10", "<= x", "!=
-// x", "= x", or a substring.
+// x" or "<> x", "= x", or a substring.
 type filter struct{ Column, Value string }
 
 // tests lists the operators that a test may begin with, longer ones first.

@@ -242,7 +242,17 @@ func (c accountCommands) setDisabled(cmd *cobra.Command, argument string, disabl
 	if account.Disabled {
 		return c.Print(account, cli.Line("login disabled for %s", account.Address))
 	}
+
+	defer c.warnOfDeparture(cmd, address)
 	return c.Print(account, cli.Line("login enabled for %s", account.Address))
+}
+
+// warnOfDeparture says what enabling does not undo, if the account lacks a password as after offboarding.
+func (c accountCommands) warnOfDeparture(cmd *cobra.Command, address string) {
+	if v, err := c.view(cmd, address); err == nil && v.NoPassword {
+		fmt.Fprintf(c.Err, "trivet: warning: the account has no password; if it was offboarded, its groups, shared "+
+			"aliases, roles, access and property do not return either; check 'trivet account show %s'\n", v.Address)
+	}
 }
 
 func (c accountCommands) accountQuotaCommand() *cobra.Command {

@@ -168,6 +168,9 @@ func printOffboarded(w io.Writer, o accountpart.Offboarded) {
 	if o.Held > 0 {
 		fmt.Fprintf(w, "Its mail to %d recipients is held; see 'trivet queue list --state held'.\n", o.Held)
 	}
+	if o.Scheduled > 0 {
+		fmt.Fprintf(w, "Scheduled messages stopped: %d. See its inbox and Drafts.\n", o.Scheduled)
+	}
 
 	printFates(w, "What has become of all that others use", o.Effects)
 
@@ -189,7 +192,8 @@ func printFates(w io.Writer, title string, all []feature.Dependent) {
 	}
 }
 
-// warnOfForwarding names all that still passes an account's mail to others.
+// warnOfForwarding names all that still passes an account's mail to others. For an enabled account it adds
+// the reply and the shares, which offboarding may have left.
 func (c accountCommands) warnOfForwarding(cmd *cobra.Command, address string) {
 	v, err := c.view(cmd, address)
 	if err != nil {
@@ -200,23 +204,10 @@ func (c accountCommands) warnOfForwarding(cmd *cobra.Command, address string) {
 		fmt.Fprintf(c.Err, "trivet: warning: mail is still passed on by the %s; end that with 'trivet account entry remove %s %s'\n",
 			escaped(e.String()), v.Address, e.ID)
 	}
-	if !v.Disabled {
-		c.warnOfDeparture(v)
-	}
-}
-
-// warnOfDeparture names what offboarding may have left in an account, or taken from it.
-func (c accountCommands) warnOfDeparture(v accountpart.View) {
-	left := slices.DeleteFunc(slices.Clone(v.Entries), func(e accountpart.Entry) bool {
-		return e.Forwards || e.Suspended || e.Kind != "automatic-reply" && e.Kind != "account-share"
-	})
-	for _, e := range left {
-		fmt.Fprintf(c.Err, "trivet: warning: the account still has the %s; end that with 'trivet account entry remove %s %s'\n",
-			escaped(e.String()), v.Address, e.ID)
-	}
-
-	if v.NoPassword || len(left) > 0 || len(accountpart.Forwarding(v.Entries)) > 0 {
-		fmt.Fprintf(c.Err, "trivet: warning: if the account was offboarded, its password, groups, shared aliases, roles, "+
-			"access and property do not return; check 'trivet account show %s'\n", v.Address)
+	for _, e := range v.Entries {
+		if !v.Disabled && !e.Forwards && !e.Suspended && (e.Kind == "automatic-reply" || e.Kind == "account-share") {
+			fmt.Fprintf(c.Err, "trivet: warning: the account still has the %s; end that with 'trivet account entry remove %s %s'\n",
+				escaped(e.String()), v.Address, e.ID)
+		}
 	}
 }

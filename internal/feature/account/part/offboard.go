@@ -26,7 +26,8 @@ type OffboardRequest struct {
 // Offboarded is the result of [Offboard].
 type Offboarded struct {
 	View
-	Held int `json:"held"` // recipients of the leaver's mail in the queue
+	Held      int `json:"held"`      // recipients of the leaver's mail in the queue
+	Scheduled int `json:"scheduled"` // messages, which are not sent
 	// Effects says what has become of all that others depend on.
 	Effects []feature.Dependent `json:"effects"`
 }
@@ -43,7 +44,7 @@ func (p Accounts) offboard(ctx context.Context, in OffboardRequest) (out Offboar
 			return err
 		}
 
-		out.Held, err = p.Lock(ctx, v.Address)
+		out.Held, out.Scheduled, err = p.Lock(ctx, v.Address)
 		if err != nil {
 			return err
 		}

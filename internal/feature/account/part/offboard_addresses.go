@@ -16,7 +16,7 @@ func ownAddresses(after View) (all []feature.Dependent) {
 	for _, e := range after.In(feature.Addresses) {
 		switch e.Kind {
 		case "alias":
-			all = append(all, feature.Dependent{Kind: "own-address", Name: e.Name, Fate: feature.Stays})
+			all = append(all, feature.Dependent{Kind: "own-address", Name: e.Name, Fate: feature.Stays, Scope: e.Scope})
 		case "catch-all":
 			all = append(all, feature.Dependent{Kind: "own-address", Name: "*@" + e.Name, Fate: feature.Stays, Scope: e.Scope})
 		}
@@ -33,7 +33,8 @@ func (p Accounts) idleAddresses(ctx context.Context, d feature.Departure, before
 	}
 
 	for _, e := range before.In(feature.Addresses) {
-		if !e.Departs {
+		idle := feature.Dependent{Kind: "idle-address", Name: e.Name, Fate: feature.Ends, Scope: e.Scope}
+		if !e.Departs || slices.Contains(all, idle) {
 			continue
 		}
 
@@ -44,7 +45,7 @@ func (p Accounts) idleAddresses(ctx context.Context, d feature.Departure, before
 			return nil, err
 		}
 		if !active && len(readers) > 0 && !slices.Contains(readers, d.Successor.Address) {
-			all = append(all, feature.Dependent{Kind: "idle-address", Name: e.Name, Fate: feature.Ends})
+			all = append(all, idle)
 		}
 	}
 	return all, nil

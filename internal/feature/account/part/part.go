@@ -32,8 +32,9 @@ type Accounts struct {
 	*replica.Replica
 	Mail      *mail.Service
 	Calendars *groupware.Service
-	// Lock locks an account out. It returns the number of queued recipients that are now held.
-	Lock func(ctx context.Context, address string) (held int, _ error)
+	// Lock locks an account out. It returns the numbers of queued recipients that are now held, and of
+	// scheduled messages that are stopped.
+	Lock func(ctx context.Context, address string) (held, scheduled int, _ error)
 }
 
 // Feature declares the care of accounts.
