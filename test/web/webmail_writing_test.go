@@ -151,6 +151,11 @@ func TestBrowserAnswersBetweenQuotedLines(t *testing.T) {
 			d.writes("See below")
 			d.holds("%s", prepare)
 
+			d.holds(`getSelection().setPosition(document.createTreeWalker($(".paper blockquote"), NodeFilter.SHOW_TEXT).nextNode(), 1), true`)
+			d.TypeAhead(kb.Enter)
+			d.holds(`!$(".paper").innerText.includes("Who?") && document.execCommand("undo")`)
+			d.holds(`$(".paper").innerText.includes("Who?") && getSelection().isCollapsed`)
+
 			for _, line := range [][2]string{{"Who?", "Me"}, {"When?", "Now"}, {"Why?", "For fun"}} {
 				d.holds(`(() => {
 					const question = %q, texts = document.createTreeWalker($(".paper"), NodeFilter.SHOW_TEXT);

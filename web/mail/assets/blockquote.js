@@ -83,4 +83,13 @@ export function splitQuotesOnEnter(paper) {
     // The browser's own command can be undone, but Firefox lacks it.
     if (!document.execCommand("insertNewlineInQuotedContent")) split(outermost, selection);
   });
+
+  // Undoing a split leaves the quotation selected, and the next key would replace it.
+  paper.addEventListener("input", (e) => {
+    if (!(e instanceof InputEvent) || e.inputType !== "historyUndo") return;
+
+    const selection = getSelection();
+    const quotes = [...paper.querySelectorAll("blockquote[type=cite]")];
+    if (quotes.some((quote) => selection?.containsNode(quote, true))) selection?.collapseToEnd();
+  });
 }
