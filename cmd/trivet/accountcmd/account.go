@@ -247,11 +247,11 @@ func (c accountCommands) setDisabled(cmd *cobra.Command, argument string, disabl
 	return c.Print(account, cli.Line("login enabled for %s", account.Address))
 }
 
-// warnOfDeparture says what enabling does not undo, if the account lacks a password as after offboarding.
+// warnOfDeparture says what enabling does not undo, if the account looks offboarded.
 func (c accountCommands) warnOfDeparture(cmd *cobra.Command, address string) {
-	if v, err := c.view(cmd, address); err == nil && v.NoPassword {
-		fmt.Fprintf(c.Err, "trivet: warning: the account has no password; if it was offboarded, its groups, shared "+
-			"aliases, roles, access and property do not return either; check 'trivet account show %s'\n", v.Address)
+	if v, err := c.view(cmd, address); err == nil && (v.NoPassword || len(accountpart.Forwarding(v.Entries)) > 0) {
+		fmt.Fprintf(c.Err, "trivet: warning: if the account was offboarded, its password, groups, shared aliases, "+
+			"roles, access and property do not return; check 'trivet account show %s'\n", v.Address)
 	}
 }
 

@@ -70,7 +70,7 @@ func (p Accounts) offboard(ctx context.Context, in OffboardRequest) (out Offboar
 func (p Accounts) frozenMeetings(ctx context.Context, successor storage.Account) (all []feature.Dependent, _ error) {
 	groups, err := p.Calendars.For(successor).ClosedGroups(ctx)
 	for _, group := range groups {
-		all = append(all, feature.Dependent{Kind: "frozen-meetings", Name: group, Fate: feature.Passes})
+		all = append(all, feature.Dependent{Kind: "frozen-meetings", Name: group, Fate: feature.Passes, Scope: group})
 	}
 	return all, err
 }
