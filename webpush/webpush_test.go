@@ -123,7 +123,7 @@ type roundTripper func(*http.Request) *http.Response
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r), nil }
 
-const secretPath = "0123456789abcdefXYZ"
+const secretPath = "XYZ0123456789abcdef" // no escape of %q ends in its first letter
 
 func sendTo(service roundTripper, ttl time.Duration) error {
 	to := browser
