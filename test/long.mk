@@ -1,7 +1,10 @@
 # Runs that are too long for CI, or that need large programs or a copy of another project.
 
+MORE_STAGES := more-mail more-sql more-web more-apps more-cluster more-states
+RELEASED_STAGES := $(addprefix released-,main $(AREAS) $(MORE_STAGES))
+
 # The stages of `make test-release`. Each is a target that runs alone; keep it under 30 minutes.
-RELEASE_STAGES := more-mail more-sql more-web more-apps more-cluster more-states test-race-all \
+RELEASE_STAGES := $(MORE_STAGES) $(RELEASED_STAGES) test-race-all \
 	upgrades meaning test-package reproducible \
 	sqltools davclients samba packages workerd \
 	models delivery postfix schedules sqlforms sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
@@ -9,7 +12,7 @@ RELEASE_STAGES := more-mail more-sql more-web more-apps more-cluster more-states
 	powercut queue backups years sick founding memory tier big sqlbig \
 	try-small-benchmarks try-benchmarks
 
-.PHONY: $(RELEASE_STAGES) reach fuzz nemesis failover dex h2spec wpt hono starters cldr
+.PHONY: $(RELEASE_STAGES) released reach fuzz nemesis failover dex h2spec wpt hono starters cldr
 
 # These runs print their measurements, and keep their files on a disk.
 VERBOSE := $(STRICT) -v /usr/bin/env TMPDIR=$${TMPDIR:-/tmp}
@@ -23,7 +26,7 @@ DEFERRED_HERE = $(call exactly,$(call deferred,$@,3)) $(addprefix ./,$(call defe
 # packages_with returns those of PACKAGES that have a file with a match of $1.
 packages_with = $(filter $(PACKAGES),$(sort $(shell grep -rlE --include='*.go' '$1' . | sed 's,^\.,trivet,; s,/[^/]*$$,,')))
 
-more-mail more-sql more-web more-apps more-cluster more-states: build
+$(MORE_STAGES): build
 	@$(SYSTEM_TEST) -run $(DEFERRED_HERE)
 
 # The code or the tests of these packages start a goroutine or a server. Two that mostly compute are left out.
@@ -31,6 +34,25 @@ CONCURRENT = $(filter-out trivet/pgsql trivet/pgsql/builtin,$(call packages_with
 
 test-race-all: ## the packages that start goroutines under the race detector, with their slow tests
 	@$(STRICT) $(RACE_TEST) $(SKIP_DEFERRED)'|$(SEQUENTIAL)' $(CONCURRENT)
+
+# released_tests runs go test with the arguments $1 in a clone of the last release, against today's binary.
+released_tests = source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && chmod 755 "$$source" && \
+	git clone -q --shared --no-checkout . "$$source" && git -C "$$source" checkout -q --detach $(RELEASE) && \
+	$(STRICT) -C "$$source" -may-fail test/earlier/may-fail.txt $(TEST) -json -p 1 -parallel $(JOBS) $1
+# released_deferred is like deferred, for the list of that release.
+released_deferred = $(sort $(shell git show $(RELEASE):test/deferred.txt | awk '$$1 ~ /^($1)$$/ {print $$$2}'))
+# released_areas selects the tests of the areas $1 that match RUN, or else those that the release's CI ran.
+released_areas = $(if $(value RUN),-run '$(value RUN)',-skip $(call exactly,$(call released_deferred,[a-z].*,3))) \
+	$(patsubst %/main,%,$(addprefix ./test/,$1))
+
+released: build ## run the last release's system tests against today's binary; AREA=mail and RUN=TestName choose some
+	@$(call released_tests,$(call released_areas,$(or $(AREA),main $(AREAS))))
+
+$(addprefix released-,main $(AREAS)): released-%: build
+	@$(call released_tests,$(call released_areas,$*))
+
+$(addprefix released-,$(MORE_STAGES)): released-%: build
+	@$(call released_tests,-run $(call exactly,$(call released_deferred,$*,3)) $(addprefix ./,$(call released_deferred,$*,2)))
 
 upgrades: build ## build each release before the last, and upgrade a cluster from it
 	TRIVET_UPGRADE_FROM=older $(SYSTEM_TEST) -run '^TestUpgrade$$' ./test/compat
