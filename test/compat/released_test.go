@@ -65,6 +65,10 @@ var releases = []release{
 		backups: "/tmp/trivet-made-up-backup-6ed2887", contents: []string{"calendars.txt", "sites.txt", "protocols.txt"},
 		flags: []string{"--scrub-hours", "off"}, listeners: "pop3 sieve",
 		cold: true, founded: true, moved: true, routed: true},
+	{commit: "935f644", stored: time.Unix(1798944261, 0), port: 21921,
+		backups: "/tmp/trivet-made-up-backup-935f644", contents: []string{"calendars.txt", "sites.txt", "protocols.txt"},
+		flags: []string{"--scrub-hours", "off"}, listeners: "pop3 sieve",
+		cold: true, founded: true, moved: true, routed: true},
 }
 
 // file returns the path of a file in the release's directory.
