@@ -29,7 +29,8 @@ type chart struct {
 	Nothing bool // no column has numbers
 
 	OmittedSeries int
-	drawn         []string // the columns of the values
+	drawn         []string     // the columns of the values
+	format        numberFormat // of the values
 	byKey         map[seriesKey]*series
 }
 
@@ -46,18 +47,19 @@ type series struct {
 
 type bar struct {
 	X, Width float64
-	Value    string
+	Value    figure
 }
 
 type dot struct {
-	X, Y         float64
-	Label, Value string
+	X, Y  float64
+	Label string
+	Value figure
 }
 
 // tick is a horizontal grid line with its label.
 type tick struct {
 	At    float64
-	Value string
+	Value figure
 }
 
 type label struct {
@@ -65,6 +67,16 @@ type label struct {
 	Text  string
 	Below string // the date under a time of day
 	Minor bool   // a narrow chart omits it
+
+	isNumber bool
+}
+
+// In returns the label's text in a visitor's language.
+func (l label) In(language translator) string {
+	if l.isNumber {
+		return figure(l.Text).In(language)
+	}
+	return l.Text
 }
 
 // Measures of charts.
@@ -99,6 +111,7 @@ func newChart(q *query, g *grid) *chart {
 	}
 
 	c.nameColumns(g, columns)
+	c.format = valueFormat(c.values(), g.hasCents(columns.values))
 	x := c.placeRows(g, columns.x, rows)
 	if c.Kind == "line" {
 		c.drawLines(x)
@@ -159,13 +172,17 @@ func (c *chart) Draws(column string) bool { return slices.Contains(c.drawn, colu
 // Y returns the names of those columns, separated by commas.
 func (c *chart) Y() string { return strings.Join(c.drawn, ", ") }
 
-// extent returns the lowest and the highest value of all series, or zeros if there is none.
-func (c *chart) extent() (low, high float64) {
-	var all []float64
+// values returns the numbers of all series.
+func (c *chart) values() (all []float64) {
 	for _, s := range c.Series {
 		all = slices.AppendSeq(all, maps.Values(s.values))
 	}
+	return all
+}
 
+// extent returns the lowest and the highest value of all series, or zeros if there is none.
+func (c *chart) extent() (low, high float64) {
+	all := c.values()
 	if all == nil {
 		return 0, 0
 	}
@@ -199,7 +216,7 @@ func (c *chart) drawBars() {
 	for _, s := range c.Series {
 		s.Bars = make([]bar, len(c.Names))
 		for i, v := range s.values {
-			s.Bars[i] = bar{min(at(v), c.Zero), math.Abs(at(v) - c.Zero), formatShort(v)}
+			s.Bars[i] = bar{min(at(v), c.Zero), math.Abs(at(v) - c.Zero), c.format.of(v)}
 		}
 	}
 }
@@ -217,10 +234,16 @@ func (c *chart) drawLines(x *axis) {
 	}
 
 	at := func(v float64) float64 { return lineHeight - (v/2-low/2)/(high/2-low/2)*(lineHeight-lineTop) }
+	var marks []float64
 	for i := range 7 {
 		if v := (math.Round(low/step) + float64(i)) * step; v <= high+step/2 {
-			c.Ticks = append(c.Ticks, tick{at(v), formatTick(v)})
+			marks = append(marks, v)
 		}
+	}
+
+	format := axisFormat(marks)
+	for _, v := range marks {
+		c.Ticks = append(c.Ticks, tick{at(v), format.of(v)})
 	}
 
 	for _, s := range c.Series {
@@ -250,7 +273,7 @@ func (c *chart) drawLine(s *series, x *axis, height func(float64) float64) {
 			s.connect(run)
 			run = nil
 		}
-		run = append(run, dot{x.percent(x.places[i]), height(s.values[i]), c.Names[i], formatShort(s.values[i])})
+		run = append(run, dot{x.percent(x.places[i]), height(s.values[i]), c.Names[i], c.format.of(s.values[i])})
 		last = x.places[i]
 	}
 	s.connect(run)

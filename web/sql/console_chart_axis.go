@@ -3,7 +3,6 @@ package sql
 import (
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -65,21 +64,32 @@ func textAxis(names []string) *axis {
 // numberAxis places rows by their numbers.
 func numberAxis(places []float64) *axis {
 	a := newAxis(places)
+	marks := a.roundNumbers()
+
+	format := axisFormat(marks)
+	format.grouped = max(-a.low, a.high) >= 1e4 // a year has no separator
+	for _, v := range marks {
+		a.labels = append(a.labels, label{X: a.percent(v), Text: string(format.of(v)), isNumber: true})
+	}
+	return a
+}
+
+// roundNumbers returns the values at which an axis of numbers has labels.
+func (a *axis) roundNumbers() (marks []float64) {
 	if a.low == a.high {
-		a.label(a.low, formatTick(a.low))
-		return a
+		return []float64{a.low}
 	}
 
 	step := niceStep(a.high/(maxAxisLabels-1) - a.low/(maxAxisLabels-1))
-	if !slices.ContainsFunc(places, func(v float64) bool { return v > math.Floor(v) }) {
+	if !slices.ContainsFunc(a.places, func(v float64) bool { return v > math.Floor(v) }) {
 		step = max(step, 1)
 	}
 	for i := range maxAxisLabels {
 		if v := (math.Ceil(a.low/step) + float64(i)) * step; v <= a.high+step/1e6 {
-			a.label(v, formatTick(v))
+			marks = append(marks, v)
 		}
 	}
-	return a
+	return marks
 }
 
 // timeLayouts are the forms in which the dialects return times, with a space before the hour.
@@ -238,34 +248,4 @@ func niceStep(n float64) float64 {
 		}
 	}
 	return 10 * power
-}
-
-// formatShort formats a value with four significant digits, or six between 1 and 10,000, which keeps cents.
-func formatShort(v float64) string {
-	if math.Abs(v) >= 1 && math.Abs(v) < 1e4 {
-		return significant(v, 6)
-	}
-	return significant(v, 4)
-}
-
-// formatTick formats a mark of an axis, without the noise of binary fractions.
-func formatTick(v float64) string { return significant(v, 12) }
-
-// significant rounds a number to some digits, and writes k, M, G or T for large ones.
-func significant(v float64, digits int) string {
-	unit := ""
-	if math.Abs(v) >= 1e4 && math.Abs(v) < 1e15 {
-		for _, name := range []string{" k", " M", " G", " T"} {
-			if math.Abs(v) >= 1000 {
-				v /= 1000
-				unit = name
-			}
-		}
-	}
-
-	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'g', digits, 64), 64) // it is a number
-	if rounded == 0 {
-		return "0" // and not -0
-	}
-	return plainText(rounded) + unit
 }

@@ -1,12 +1,14 @@
 package sql
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"strings"
 	"testing"
 
 	"trivet/storage"
+	"trivet/web"
 )
 
 // chartOf draws rows whose columns are called a, b and so on.
@@ -98,14 +100,47 @@ func TestEachCategoryIsASeries(t *testing.T) {
 	}
 }
 
-func TestValuesKeepSignificantDigits(t *testing.T) {
-	for v, want := range map[float64]string{0.0004: "0.0004", 1.0 / 3: "0.3333", 1234.56: "1234.56", -12345678: "-12.35 M", 0: "0"} {
-		wantPrinted(t, "short", formatShort(v), want)
+// rowsOf returns a row with a name for each value.
+func rowsOf(values []any) (rows [][]any) {
+	for i, v := range values {
+		rows = append(rows, []any{fmt.Sprint("row ", i), v})
 	}
+	return rows
+}
 
-	var ticks []string
-	for _, tick := range chartOf("line", []any{"a", 1000001.0}, []any{"b", 1000004.0}).Ticks {
-		ticks = append(ticks, tick.Value)
+func TestValuesOfAChartAreFormattedAlike(t *testing.T) {
+	for want, values := range map[string][]any{
+		"[1,606.30 36,330.00 8,415.00]": {json.Number("1606.30"), json.Number("36330.00"), json.Number("8415.00")},
+		"[3 -12,345,678 0]":             {int64(3), int64(-12345678), int64(0)},
+		"[0.0004 0.3333]":               {0.0004, 1.0 / 3},
+		"[1,234.56 7,654,321.99 2.00]":  {1234.56, 7654321.99, 2.0},
+		"[0.3 0.0]":                     {0.30000000000000004, -5e-17},
+		"[2.0e20 0.5e20]":               {2e20, 5e19},
+		"[1.5e-9 3.0e-9]":               {1.5e-9, 3e-9},
+	} {
+		var got []figure
+		for _, bar := range chartOf("bar", rowsOf(values)...).Series[0].Bars {
+			got = append(got, bar.Value)
+		}
+		wantPrinted(t, "bars", got, want)
 	}
-	wantPrinted(t, "ticks", ticks, "[1.000001 M 1.000002 M 1.000003 M 1.000004 M]")
+}
+
+func TestTicksAreFormattedAlike(t *testing.T) {
+	for want, values := range map[string][]any{
+		"[1.000001 M 1.000002 M 1.000003 M 1.000004 M]": {1000001.0, 1000004.0},
+		"[0 5,000 10,000 15,000]":                       {900.5, 14000.0},
+		"[0.0 M 0.5 M 1.0 M 1.5 M]":                     {1.0, 1.4e6},
+		"[0.0 0.1 0.2 0.3]":                             {0.01, 0.29},
+	} {
+		var got []figure
+		for _, tick := range chartOf("line", rowsOf(values)...).Ticks {
+			got = append(got, tick.Value)
+		}
+		wantPrinted(t, "ticks", got, want)
+	}
+}
+
+func TestFiguresHaveTheSeparatorsOfTheLanguage(t *testing.T) {
+	wantPrinted(t, "in German", figure("-1,606.30").In(&web.Visit{Language: "de"}), "-1.606,30")
 }
