@@ -183,6 +183,32 @@ func TestBrowserMailDayOnPhone(t *testing.T) {
 	d.ends("Archive")
 }
 
+func TestBrowserMessageMenuOnPhone(t *testing.T) {
+	t.Parallel()
+	d := newMailDayOf(t, 3)
+	const shown = `[...document.querySelectorAll(".reader .acts .icon")].filter((e) => e.checkVisibility()).length`
+	d.tap(".live .mail a")
+	d.reads(1)
+	d.holds(shown + ` === 8 && !$(".reader [popovertarget]").checkVisibility()`)
+
+	d.Do("a phone", chromedp.EmulateViewport(390, 844))
+	d.holds(shown + ` === 4`)
+	d.tap(".reader [popovertarget]")
+	d.holds(`$(":popover-open") && inside("#more-actions", "body")`)
+	d.Key(kb.Escape)
+	d.holds(`!$(":popover-open")`)
+
+	d.tap(".reader [popovertarget]")
+	d.tap(".reader [value=flag]")
+	d.holds(`!$(":popover-open") && $(".reader [value=unflag]")`)
+	d.reads(1)
+
+	d.tap(".reader [popovertarget]")
+	d.tap(".reader [data-key=v]")
+	d.Key("Archive" + kb.Enter)
+	d.node.Wait("the move", func() bool { return d.node.MailboxSize("admin", "Archive") == 1 })
+}
+
 func TestBrowserMailPDF(t *testing.T) {
 	t.Parallel()
 	file, err := os.ReadFile("../../web/mail/pdf/testdata/invoice.pdf")

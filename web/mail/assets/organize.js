@@ -171,6 +171,7 @@ document.addEventListener("submit", (e) => {
   }
   e.preventDefault();
   button.closest("details")?.removeAttribute("open");
+  $("#more-actions:popover-open")?.hidePopover();
   busy(null, press(button, targetOf(button)) ?? Promise.resolve());
 });
 

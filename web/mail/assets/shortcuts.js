@@ -143,6 +143,7 @@ function run({ key, ctrlKey, metaKey }, on) {
     return true;
   }
   if (ctrlKey || metaKey || on.closest(`${fields}, dialog`)) return false;
+  if (key === "Escape" && $(":popover-open")) return false; // the browser closes it
   const menu = $(".menu[open]");
   if (menu) return moveInMenu(menu, key);
   if (on.closest("#write")) return false;
