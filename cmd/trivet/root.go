@@ -179,5 +179,6 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	showExamples(root)
 	showFirstCommands(root)
 	root.SetHelpCommandGroupID("Checks")
+	searchUnknownTopics(root)
 	return root
 }

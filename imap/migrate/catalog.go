@@ -65,6 +65,26 @@ func isMailbox(path string) bool {
 
 var errFormat = errors.New("the file is damaged, compressed, or in another format than mbox, .eml or .emlx")
 
+// formatAdvice says, by extension, what to do with a file that cannot be imported as it is.
+var formatAdvice = map[string]string{
+	".pst": convertOutlook, ".ost": convertOutlook,
+	".msg": "convert Outlook's message to .eml with 'msgconvert FILE', and import that",
+	".olm": "add this account to Outlook by IMAP, and copy the folders there",
+	".gz":  unpack, ".bz2": unpack, ".xz": unpack, ".zst": unpack,
+}
+
+const (
+	convertOutlook = "convert Outlook's file with 'readpst -e -o FOLDER FILE' (package pst-utils), and import that folder"
+	unpack         = "unpack it first"
+)
+
+func formatError(name string) error {
+	if advice, known := formatAdvice[strings.ToLower(filepath.Ext(name))]; known {
+		return fmt.Errorf("%w; %s", errFormat, advice)
+	}
+	return errFormat
+}
+
 // fail records a file or folder that cannot be read, so that the others are still imported.
 func (c *catalog) fail(path string, err error) error {
 	if path == c.Root {
@@ -164,7 +184,7 @@ func (c *catalog) file(path string, mh sequences) error {
 		return c.add(c.placeOfFolder(filepath.Dir(path)),
 			Message{file: c.relative(path), err: errors.New("the file does not begin with a mail header")})
 	case hasMailExtension(name) || isMailbox(path):
-		return c.fail(path, errFormat)
+		return c.fail(path, formatError(name))
 	case len(head) > 0:
 		c.omitted.Files++
 		if len(c.omitted.Names) < maxListed {

@@ -252,7 +252,7 @@ func TestBadFilesStopNothing(t *testing.T) {
 	dir = writeFiles(t, map[string]string{"a/good.eml": letter("one"), "a/bad.eml": "\x00\x00",
 		"Old.mbox.gz": "\x1f\x8b", "Outlook.pst": "!BDN", "Cut": "xt\n" + mboxOf("two"), "Cut.msf": "x"})
 	says(t, v.newAccount(t).run(openMbox(dir), Options{}, 1, 0, 4).Skipped,
-		"a/bad.eml: the file does not begin", "Old.mbox.gz", "Outlook.pst", `"Cut": the file is damaged`)
+		"a/bad.eml: the file does not begin", "Old.mbox.gz", "unpack it", "Outlook.pst", "readpst", `"Cut": the file is damaged`)
 
 	file := zipped(t, txtar.File{Name: "a", Data: []byte(mboxOf("one"))},
 		txtar.File{Name: "b", Data: []byte(mboxOf("two"))})

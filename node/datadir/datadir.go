@@ -66,7 +66,8 @@ func (d Dir) CheckSetUp() error {
 		}
 		return fmt.Errorf("nothing is set up in %s; run 'trivet setup ADMIN@DOMAIN%s' first to "+
 			"create a new cluster, "+
-			"or 'trivet cluster join TOKEN%[2]s' to join an existing one", d, d.Flag())
+			"or 'trivet cluster join TOKEN%[2]s' to join an existing one; "+
+			"for a demo or a node in another directory, give --data DIR", d, d.Flag())
 	}
 	return nil
 }
@@ -85,7 +86,7 @@ func (d Dir) Flag() string {
 // Create creates the directory if it does not exist, accessible only to its owner.
 func (d Dir) Create() error {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
-		return fmt.Errorf("make the data directory: %w", err)
+		return fmt.Errorf("make the data directory: %w; choose another with --data DIR", err)
 	}
 	return nil
 }

@@ -20,8 +20,8 @@ func Group(use, short string) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				err := fmt.Errorf("unknown command %q", args[0])
-				if !cmd.HasParent() && strings.TrimSuffix(args[0], "s") == "log" {
-					err = fmt.Errorf("%w; %s", err, logAdvice)
+				if advice := notCommands[args[0]]; advice != "" && !cmd.HasParent() {
+					err = fmt.Errorf("%w; %s", err, advice)
 				} else if near := suggestions(cmd, args); len(near) > 0 {
 					err = fmt.Errorf("%w; did you mean %s?", err, strings.Join(near, " or "))
 				}

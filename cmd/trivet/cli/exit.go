@@ -2,6 +2,7 @@ package cli
 
 import (
 	"github.com/spf13/cobra"
+	"strings"
 
 	"trivet/node/config"
 	"trivet/storage"
@@ -17,6 +18,9 @@ const (
 
 // UsageOf wraps err as a usage error that points to the help of cmd.
 func UsageOf(cmd *cobra.Command, err error) error {
+	if strings.HasSuffix(err.Error(), "?") {
+		return config.Usagef("%w See '%s --help'", err, cmd.CommandPath())
+	}
 	return config.Usagef("%w; see '%s --help'", err, cmd.CommandPath())
 }
 

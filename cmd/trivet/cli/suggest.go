@@ -31,9 +31,19 @@ var synonyms = map[string]string{
 	"vacation":    "autoreply ooo",
 }
 
-// logAdvice answers 'trivet log' and 'trivet logs'.
-const logAdvice = "a node logs to standard error: read that with 'journalctl -u trivet' or 'docker compose logs', " +
-	"or follow a message with 'trivet trace'"
+const (
+	logAdvice = "a node logs to standard error: read that with 'journalctl -u trivet' or 'docker compose logs', " +
+		"or follow a message with 'trivet trace'"
+	stopAdvice    = "stop a node with 'systemctl stop trivet' or 'docker compose stop', or with Ctrl-C in its terminal"
+	restartAdvice = "restart a node with 'systemctl restart trivet' or 'docker compose restart'"
+)
+
+// notCommands has advice for the words that people try for the service manager's jobs.
+var notCommands = map[string]string{
+	"log": logAdvice, "logs": logAdvice,
+	"stop": stopAdvice, "shutdown": stopAdvice, "down": stopAdvice, "kill": stopAdvice, "quit": stopAdvice,
+	"restart": restartAdvice, "reload": restartAdvice,
+}
 
 const maxSuggestions = 3
 
