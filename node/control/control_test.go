@@ -83,8 +83,37 @@ func TestControlSocketIsTheOwners(t *testing.T) {
 	}
 }
 
+// shortTempDir returns a directory that leaves room in a socket's path, however long TMPDIR is.
+func shortTempDir(t *testing.T) string {
+	t.Setenv("TMPDIR", "/tmp")
+	return t.TempDir()
+}
+
+func TestLongPathWithoutProc(t *testing.T) {
+	dir := datadir.Dir(filepath.Join(t.TempDir(), strings.Repeat("x", maxSocketPath)))
+	if err := dir.Create(); err != nil {
+		t.Fatal(err)
+	}
+	startControl(t, dir, nil)
+
+	path, done, err := linkedSocket(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := net.Dial("unix", path)
+	done()
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn.Close()
+
+	if _, err := os.Lstat(filepath.Dir(filepath.Dir(path))); !os.IsNotExist(err) {
+		t.Errorf("the link's directory: got %v, want it removed", err)
+	}
+}
+
 func TestControlOfLongPaths(t *testing.T) {
-	base := t.TempDir()
+	base := shortTempDir(t)
 	for _, length := range []int{maxSocketPath, maxSocketPath + 1, 250} {
 		// The folder's name makes the path of the socket exactly that long.
 		name := strings.Repeat("x", length-len(base)-len("//control.sock"))
@@ -130,7 +159,7 @@ func TestControlCutOff(t *testing.T) {
 }
 
 func TestUnreachable(t *testing.T) {
-	dir := datadir.Dir(t.TempDir())
+	dir := datadir.Dir(shortTempDir(t))
 	if err := datadir.WriteFile(dir.SettingsFile(), nil); err != nil {
 		t.Fatal(err)
 	}

@@ -151,8 +151,8 @@ func (l controlListener) Close() error {
 }
 
 // shortSocket returns a path to the socket that fits into a socket address. If the real path is too
-// long, it opens the directory and goes through /proc/self/fd. The caller must call done when it no
-// longer needs the path.
+// long, it opens the directory and goes through /proc/self/fd, or else through a link. The caller must
+// call done when it no longer needs the path.
 func shortSocket(d datadir.Dir) (path string, done func(), err error) {
 	if len(d.Socket()) <= maxSocketPath {
 		return d.Socket(), func() {}, nil
@@ -164,8 +164,33 @@ func shortSocket(d datadir.Dir) (path string, done func(), err error) {
 	path = fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), filepath.Base(d.Socket()))
 	if _, err := os.Stat(filepath.Dir(path)); err != nil {
 		dir.Close()
-		return "", nil, fmt.Errorf("the path of the control socket, %s, is longer than %d bytes; "+
-			"choose a shorter data directory", d.Socket(), maxSocketPath)
+		return linkedSocket(d)
 	}
 	return path, func() { dir.Close() }, nil
+}
+
+// linkedSocket is shortSocket for systems without /proc. It links to the directory from a private one in
+// /tmp, because TMPDIR may be long too.
+func linkedSocket(d datadir.Dir) (path string, done func(), err error) {
+	target, err := filepath.Abs(string(d))
+	if err != nil {
+		return "", nil, err
+	}
+
+	private, err := os.MkdirTemp("/tmp", "trivet-link-")
+	if err != nil {
+		return "", nil, fmt.Errorf("the path of the control socket, %s, is longer than %d bytes (%v); "+
+			"choose a shorter data directory", d.Socket(), maxSocketPath, err)
+	}
+
+	link := filepath.Join(private, "data")
+	done = func() {
+		os.Remove(link)
+		os.Remove(private)
+	}
+	if err := os.Symlink(target, link); err != nil {
+		done()
+		return "", nil, err
+	}
+	return datadir.Dir(link).Socket(), done, nil
 }
