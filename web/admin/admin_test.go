@@ -177,6 +177,7 @@ func (b *bench) post(path string, pairs ...string) (int, string) {
 	}
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("Accept-Language", b.language)
+	r.AddCookie(&http.Cookie{Name: "trivet-zone", Value: "UTC"})
 	return b.read(b.client.Do(r))
 }
 

@@ -138,7 +138,7 @@ type withCookie struct {
 }
 
 func (w withCookie) RoundTrip(r *http.Request) (*http.Response, error) {
-	r.Header.Set("Cookie", w.cookie)
+	r.Header.Set("Cookie", w.cookie+"; trivet-zone=UTC")
 	return w.next.RoundTrip(r)
 }
 
