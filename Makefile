@@ -12,7 +12,7 @@ export CGO_ENABLED := 0
 MORE_MEMORY := GOGC=400 GOMEMLIMIT=3GiB
 TOOL := $(MORE_MEMORY) $(GO)
 
-.PHONY: help help-all run build check test test-all test-release lint vuln install package reference doc clean
+.PHONY: help help-all run check-go build check test test-all test-release lint vuln install package reference doc clean
 .NOTPARALLEL:
 
 describe = awk -F ':.*\#\# ' '/^[a-z0-9-]+:.*\#\# / {printf "  %-21s%s\n", $$1, $$2}'
@@ -23,7 +23,10 @@ help:
 run: build ## build it and run a throw-away appliance with sample mail
 	bin/trivet demo --firm
 
-build: ## build bin/trivet
+check-go:
+	@packaging/check-go $(GO)
+
+build: check-go ## build bin/trivet
 	@$(MORE_MEMORY) packaging/build $(GO) -ldflags '$(LDFLAGS)' -o bin/trivet ./cmd/trivet
 
 check: vet ## gofmt, go vet and the short tests that a change affects
@@ -45,7 +48,7 @@ lint: vet ## gofmt, go vet, staticcheck, and the checks of JavaScript and workfl
 	$(TOOL) tool staticcheck ./...
 	staticcheck=$$($(GO) tool -n staticcheck) && cd packaging && $$staticcheck
 
-vuln: ## look for known vulnerabilities in Go and the dependencies; needs the network
+vuln: check-go ## look for known vulnerabilities in Go and the dependencies; needs the network
 	$(TOOL) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
 
 install: ## after build: install the binary below PREFIX, with a systemd service and its user
@@ -56,11 +59,11 @@ install: ## after build: install the binary below PREFIX, with a systemd service
 	install -Dm644 cmd/trivet/dist/tmpfiles.conf $(DESTDIR)$(PREFIX)/lib/tmpfiles.d/trivet.conf
 	@echo 'Next: docs/howto/installation.md. The service writes only into /var/lib/trivet; "Let it write elsewhere" there is for backups into a folder.'
 
-package: ## make archives, .deb, .rpm and an OCI image for amd64 and arm64 in bin/package
+package: check-go ## make archives, .deb, .rpm and an OCI image for amd64 and arm64 in bin/package
 	rm -rf bin/package
 	$(TOOL) -C packaging run . -version '$(VERSION)'
 
-reference: ## rewrite the tables of commands, settings, JSON keys and metrics, and the chart, in docs
+reference: check-go ## rewrite the tables of commands, settings, JSON keys and metrics, and the chart, in docs
 	$(TOOL) test -vet=off -p 1 -run '^TestReferenceOf' ./cmd/trivet ./node ./docs -rewrite
 
 doc: ## print the documentation of every package
