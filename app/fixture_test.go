@@ -19,6 +19,7 @@ import (
 	"trivet/app/monitor"
 	"trivet/egress"
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 var childBinary string
@@ -42,6 +43,7 @@ var buildChild = sync.OnceValues(func() ([]byte, error) {
 })
 
 func newPool(t *testing.T) *Pool {
+	need.Linux(t)
 	t.Helper()
 	if output, err := buildChild(); err != nil {
 		t.Fatalf("%v: %s", err, output)

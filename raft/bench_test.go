@@ -98,7 +98,7 @@ func BenchmarkFsync(b *testing.B) {
 			defer file.Close()
 
 			const size = DefaultSegmentBytes
-			need.Kernel(b, "fallocate", syscall.Fallocate(int(file.Fd()), 0, 0, size))
+			need.Kernel(b, "fallocate", allocate(file, size))
 
 			data := make([]byte, batch*benchBytes)
 			offset := int64(0)

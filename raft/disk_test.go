@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/kernel"
 	"trivet/internal/testkit/need"
 )
 
@@ -44,7 +45,7 @@ func smallDisk(t *testing.T, kind string) string {
 	var out []byte
 	switch kind {
 	case "tmpfs":
-		err = syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=8m")
+		err = kernel.MountMemory(dir, "8m")
 	case "ext4":
 		image := filepath.Join(t.TempDir(), "disk")
 		if err = os.WriteFile(image, nil, 0o600); err == nil {
@@ -62,7 +63,7 @@ func smallDisk(t *testing.T, kind string) string {
 		need.Kernel(t, "a mounted "+kind, fmt.Errorf("%w: %s", err, out))
 	}
 	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
+		if err := kernel.Detach(dir); err != nil {
 			t.Error(err)
 		}
 	})

@@ -19,7 +19,7 @@ CORE     := $(addprefix ./,storage/engine pgwire/... pgsql/... smtp/... storage/
 	storage/spam node/replica spam/... spf/... internal/pgsql/... internal/storage/pages internal/mail/sieve/... \
 	internal/mail/envelope rule imap/wire dns)
 # Tests wait about half of their time, so two run on each core.
-JOBS     ?= $(shell echo $$((2 * $$(nproc 2>/dev/null || echo 2))))
+JOBS     ?= $(shell echo $$((2 * $$(nproc 2>/dev/null || sysctl -n hw.ncpu 2>/dev/null || echo 2))))
 
 # Results are not cached: Go would keep a skip after the missing program has been installed.
 TEST   := /usr/bin/env TRIVET_BINARY='$(CURDIR)/bin/trivet' $(TOOL) test -vet=off -count=1 -timeout $(or $(TIMEOUT),30m) \
@@ -46,10 +46,14 @@ SEQUENTIAL := ^Test(Scripts|Attacks|(Exactly|Reports)?BesidePostgreSQL|Dump.*|.*
 RACE := -race $(foreach unwatched,modernc.org/... github.com/hashicorp/raft,'-gcflags=$(unwatched)=-dwarf=false -race=0')
 RACE_TEST = env CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -json $(RACE)
 
-vet: ## gofmt and go vet
+vet: check-go ## gofmt and go vet
 	@unformatted=$$(gofmt -l $(filter-out bin/,$(wildcard */))) && if [ -n "$$unformatted" ]; then echo "not gofmt-ed: $$unformatted"; exit 1; fi
 	$(TOOL) vet ./...
 	$(TOOL) -C packaging vet
+
+# The areas of the system tests need Linux. Optimizing would only cost time.
+vet-darwin: check-go ## go vet for macOS, on the binary and the packages of test and test-rest
+	@GOOS=darwin GOARCH=arm64 $(TOOL) vet '-gcflags=all=-dwarf=false -N -l' ./test $(PACKAGES)
 
 SHORT_TEST = $(REPORT) -record bin/skipped-by-$@ $(TEST) -json -short -p $(JOBS)
 

@@ -44,6 +44,7 @@ func TestSilentHandshakeHoldsUpNobody(t *testing.T) {
 		}
 	}()
 
+	need.Loopback(t, "127.0.0.2")
 	other := &net.Dialer{
 		LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)},
 		Timeout:   nodetest.Timeout,

@@ -10,8 +10,7 @@ import (
 	"strconv"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
+	"trivet/internal/testkit/kernel"
 	"trivet/internal/testkit/need"
 )
 
@@ -66,7 +65,7 @@ func Mount(t testing.TB) (*Disk, error) {
 		if err := server.Wait(); err != nil {
 			t.Errorf("the file system: %v", err)
 		}
-		_ = unix.Unmount(d.Dir, unix.MNT_DETACH) // in case the server has not unmounted it
+		_ = kernel.Detach(d.Dir) // in case the server has not unmounted it
 	})
 	if mounted := d.answer(); mounted != "ok" {
 		return nil, errors.New(mounted)

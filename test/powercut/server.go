@@ -14,7 +14,8 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
-	"golang.org/x/sys/unix"
+
+	"trivet/internal/testkit/kernel"
 )
 
 // mountVariable names the environment variable that makes the test binary serve the file system.
@@ -108,7 +109,7 @@ func (d *disk) unmount() error {
 	if d.server == nil {
 		return nil
 	}
-	if unix.Unmount(d.dir, unix.MNT_DETACH) == nil {
+	if kernel.Detach(d.dir) == nil {
 		return nil
 	}
 	return d.server.Unmount() // through fusermount, which needs no privileges

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -274,7 +275,7 @@ func TestPartOfAProjectNeverLosesItsCode(t *testing.T) {
 		{"main = 'w.js'\nassets.directory = 'other'", "", alone},
 		{"main = 'w.js'", "", alone},
 	} {
-		dir := t.TempDir()
+		dir := resolvedTempDir(t)
 		folder := folderOf(files{"wrangler.toml": c.config}, ".git/HEAD out/site/index.html "+c.empty)
 		if err := os.CopyFS(dir, folder); err != nil {
 			t.Fatal(err)
@@ -293,7 +294,7 @@ func TestConfigurationReachesOnlyIntoItsRepository(t *testing.T) {
 		"package.json api/.git/HEAD": "",
 		"":                           "",
 	}) {
-		dir := t.TempDir()
+		dir := resolvedTempDir(t)
 		folder := folderOf(files{"api/wrangler.toml": "assets.directory = '../web'"}, "web/a "+marker)
 		if err := os.CopyFS(dir, folder); err != nil {
 			t.Fatal(err)
@@ -324,4 +325,14 @@ func TestAssetsLeadToTheirOwnProject(t *testing.T) {
 			t.Errorf("%s: %+v, %v", want, p, err)
 		}
 	}
+}
+
+// resolvedTempDir returns a temporary directory as Find names it: without symbolic links.
+func resolvedTempDir(t *testing.T) string {
+	t.Helper()
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }

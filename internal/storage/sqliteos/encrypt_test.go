@@ -61,11 +61,12 @@ const fill = `CREATE TABLE t AS WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELEC
 
 // A sort, a temporary table, a rollback journal and a WAL are all on the disk at once.
 func TestTemporaryFilesAreEncrypted(t *testing.T) {
-	if _, err := os.Stat("/proc/self/fd"); err != nil {
-		need.Missing(t, "/proc", "use Linux")
-	}
+	need.Linux(t)
 	revealing := func() (names []string) {
-		dir := t.TempDir()
+		dir, err := filepath.EvalSymlinks(t.TempDir()) // as /proc shows it
+		if err != nil {
+			t.Fatal(err)
+		}
 		const flags = sqlite.OpenReadWrite | sqlite.OpenCreate
 		wal := connect(t, dir+"/wal", flags, "PRAGMA journal_mode=WAL", "PRAGMA wal_autocheckpoint=0", fill)
 		c := connect(t, dir+"/journal", flags, "PRAGMA temp_store=FILE", "PRAGMA cache_size=10", "PRAGMA temp.cache_size=10",

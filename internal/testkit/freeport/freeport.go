@@ -4,15 +4,20 @@ package freeport
 import (
 	"fmt"
 	"math/rand/v2"
+	"net"
+	"sync"
 	"syscall"
 	"testing"
 )
+
+// ephemeral is the lowest port that a kernel gives to clients.
+const ephemeral = 32_768
 
 // Addr returns an address on loopback that is free for TCP. Its port is below those that the kernel
 // gives to clients, or one of them could take it while the server starts or restarts.
 func Addr(t testing.TB) string {
 	t.Helper()
-	const first, ephemeral, attempts = 10_000, 32_768, 1000
+	const first, attempts = 10_000, 1000
 	for range attempts {
 		port := first + rand.IntN(ephemeral-first)
 		if port >= 21_870 && port < 22_000 { // the stored states of test/compat have these in them
@@ -26,26 +31,30 @@ func Addr(t testing.TB) string {
 	return ""
 }
 
+// reservations keeps the sockets of reserve open until the process ends.
+var reservations sync.Map
+
 // reserve reports whether no test has had the port yet, in this process or in another.
-// The reservation is an abstract socket, which stays open until the process ends.
+// The reservation is a UDP socket on a higher port, because a test may use this one for UDP too.
 func reserve(port int) bool {
-	socket, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_DGRAM|syscall.SOCK_CLOEXEC, 0)
+	socket, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port + ephemeral})
 	if err != nil {
 		return false
 	}
-	err = syscall.Bind(socket, &syscall.SockaddrUnix{Name: fmt.Sprint("@trivet-test-", port)})
-	if err != nil {
-		syscall.Close(socket)
-	}
-	return err == nil
+
+	reservations.Store(port, socket)
+	return true
 }
 
 // canBind reports whether a server could listen on a port of loopback. A child that another test
 // forks meanwhile holds the probe open for a moment, so the probe does not listen. It then blocks no
-// server that sets SO_REUSEADDR, as Go's do. Holding syscall.ForkLock would not be enough: Go forks
+// server that sets SO_REUSEADDR, as Go's do. Holding syscall.ForkLock is not enough: on Linux, Go forks
 // without it when it checks for pidfds.
 func canBind(port int) bool {
-	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+
+	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		return false
 	}

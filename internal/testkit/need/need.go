@@ -9,9 +9,11 @@ package need
 import (
 	"cmp"
 	"context"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"testing"
 )
 
@@ -106,9 +108,29 @@ func PythonModules(t testing.TB, modules ...string) {
 	}
 }
 
-// Root skips the test unless it runs as root.
+// Linux skips the test on other systems.
+func Linux(t testing.TB) {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		Missing(t, "Linux", "run the tests in a virtual machine or a container")
+	}
+}
+
+// Loopback skips the test unless a server can listen at ip. Linux has all of 127/8, and macOS only 127.0.0.1.
+func Loopback(t testing.TB, ip string) {
+	t.Helper()
+	listener, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))
+	if err != nil {
+		t.Log(err)
+		Missing(t, "the address "+ip, "use Linux, or on macOS run: sudo ifconfig lo0 alias "+ip)
+	}
+	listener.Close()
+}
+
+// Root skips the test unless it runs as root on Linux.
 func Root(t testing.TB) {
 	t.Helper()
+	Linux(t)
 	FullRun(t)
 	if os.Geteuid() != 0 {
 		Missing(t, "root", "run the tests as root")
@@ -120,6 +142,7 @@ func Kernel(t testing.TB, feature string, err error) {
 	t.Helper()
 	if err != nil {
 		t.Log(err)
+		Linux(t)
 		Missing(t, feature, "run the tests as root on a Linux that allows it")
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"trivet/internal/testkit/kernel"
 	"trivet/internal/testkit/need"
 )
 
@@ -17,8 +18,8 @@ var FilesOfNode = []string{"data/raft/*-*.wal", "data/raft/wal-meta.db", "data/r
 func SmallDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := t.TempDir()
-	need.Kernel(t, "a mounted tmpfs", unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))
-	t.Cleanup(func() { unix.Unmount(dir, unix.MNT_DETACH) })
+	need.Kernel(t, "a mounted tmpfs", kernel.MountMemory(dir, size))
+	t.Cleanup(func() { kernel.Detach(dir) })
 	return dir
 }
 
@@ -36,8 +37,8 @@ func FillDisk(t testing.TB, dir string, spare int64) (path string) {
 	}
 	defer f.Close()
 	// What is free changes while mail comes in: take it in pieces.
-	for piece, size := int64(fs.Bavail)*fs.Bsize-spare, int64(0); piece >= 4096; {
-		if unix.Fallocate(int(f.Fd()), 0, size, piece) != nil {
+	for piece, size := int64(fs.Bavail)*int64(fs.Bsize)-spare, int64(0); piece >= 4096; {
+		if kernel.Allocate(f, size, piece) != nil {
 			piece /= 2
 			continue
 		}

@@ -12,8 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"trivet/internal/testkit/kernel"
 	"trivet/internal/testkit/need"
 )
 
@@ -191,11 +190,11 @@ func InNamespace[T any](ns string, open func() (T, error)) (socket T, err error)
 		return socket, err
 	}
 	defer home.Close()
-	if err := unix.Setns(int(there.Fd()), unix.CLONE_NEWNET); err != nil {
+	if err := kernel.EnterNetwork(there); err != nil {
 		return socket, err
 	}
 	socket, err = open()
-	if backErr := unix.Setns(int(home.Fd()), unix.CLONE_NEWNET); backErr != nil {
+	if backErr := kernel.EnterNetwork(home); backErr != nil {
 		return socket, errors.Join(err, backErr)
 	}
 	runtime.UnlockOSThread()

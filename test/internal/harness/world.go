@@ -15,6 +15,7 @@ import (
 	"github.com/miekg/dns"
 
 	"trivet/internal/testkit/freeport"
+	"trivet/internal/testkit/need"
 )
 
 // World is some mail systems that find each other by a DNS server of their own:
@@ -106,6 +107,7 @@ func (w *World) Address(domain string) string {
 func (w *World) At(domain string, number byte) string {
 	w.T.Helper()
 	ip := fmt.Sprintf("127.0.0.%d", number)
+	need.Loopback(w.T, ip)
 	w.Record(domain + ". 60 IN MX 10 mx." + domain + ".")
 	w.Record("mx." + domain + ". 60 IN A " + ip)
 	w.Record(fmt.Sprintf("%d.0.0.127.in-addr.arpa. 60 IN PTR mx.%s.", number, domain))
