@@ -19,7 +19,7 @@ const manualPath = "/docs"
 // manualParts groups the manual's pages for the table of contents. A pattern stands for the
 // pages that no earlier group has.
 var manualParts = [...]manualGroup{
-	{"manual.begin", []string{"quickstart.md", "three-nodes.md", "query.md", "README.md",
+	{"manual.begin", []string{"quickstart.md", "three-nodes.md", "query.md", "demo.md", "README.md",
 		"howto/clients.md", "howto/webmail.md",
 		"howto/offline.md", "howto/calendar.md", "howto/credentials.md", "troubleshooting.md"}},
 	{"manual.mail", []string{"howto/addresses.md", "howto/dns.md", "howto/sending.md", "howto/trace.md", "howto/sieve.md",

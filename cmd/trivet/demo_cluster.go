@@ -103,7 +103,7 @@ func (c nodeCommands) demoCluster(
 		}
 	}
 
-	return c.presentDemo(ctx, nodes, accounts, keep)
+	return c.presentDemo(ctx, s, nodes, accounts, keep)
 }
 
 // demoNodeSettings returns the settings of node i, whose ports are offset by i.
@@ -226,7 +226,7 @@ func countVoters(s cluster.Status) (count int) {
 
 // presentDemo adds the sample data, prints the demo's description and waits until ctx ends.
 func (c nodeCommands) presentDemo(
-	ctx context.Context, nodes []*demoNode, accounts []demoAccount, keep bool,
+	ctx context.Context, settings config.Settings, nodes []*demoNode, accounts []demoAccount, keep bool,
 ) error {
 	verifier, err := auth.NewVerifier(accounts[1].Password)
 	if err != nil {
@@ -244,6 +244,9 @@ func (c nodeCommands) presentDemo(
 		return err
 	}
 	if err := first.makeDemoDatabase(ctx, accounts[0]); err != nil {
+		return err
+	}
+	if err := first.challengeSenders(ctx, settings, accounts[1]); err != nil {
 		return err
 	}
 
@@ -300,7 +303,7 @@ func (d demoInfo) nodesText(w io.Writer) {
 	}
 
 	fmt.Fprint(w,
-		"\nEach node accepts and serves all mail. Kill the leader, and see which node takes over:\n\n")
+		"\nEach node serves all mail. Kill the leader, wait a few seconds, and see who leads:\n")
 	for _, n := range d.Nodes {
 		if n.Role == raft.RoleLeader {
 			fmt.Fprintf(w, "  kill -9 %d\n", n.PID)
@@ -309,11 +312,11 @@ func (d demoInfo) nodesText(w io.Writer) {
 
 	for _, n := range d.Nodes {
 		if n.Role != raft.RoleLeader {
-			fmt.Fprintf(w, "  %s cluster status --data %s\n", os.Args[0], n.Data)
+			fmt.Fprintf(w, "  sleep 5; %s cluster status --data %s\n", os.Args[0], n.Data)
 			break
 		}
 	}
-	fmt.Fprintf(w, "\nLogs: %s\n", filepath.Join(d.Data, "*.log"))
+	fmt.Fprintf(w, "Logs: %s\n", filepath.Join(d.Data, "*.log"))
 }
 
 // lockedWriter serializes concurrent writes.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"embed"
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"net"
@@ -12,8 +13,10 @@ import (
 
 	gosmtp "github.com/emersion/go-smtp"
 
+	"trivet/internal/node/demodns"
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/mailview"
+	"trivet/node/antispam"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/datadir"
@@ -62,6 +65,25 @@ func (c nodeCommands) makeDemoDatabase(ctx context.Context, owner demoAccount) e
 	return c.makeHelpDesk(ctx, owner)
 }
 
+// challengeSenders makes an account challenge all unknown senders that pass DMARC. With the demo's own
+// DNS, only those at joinery.example do. With any other, nobody is challenged.
+func (c nodeCommands) challengeSenders(ctx context.Context, s config.Settings, account demoAccount) error {
+	if s.Resolver != demodns.Setting {
+		return nil
+	}
+
+	choice := antispam.ChoiceChange{Address: account.Address, Challenge: new(storage.ChallengeRefuse)}
+	err := c.Ask(ctx, "spam.choice", choice, &json.RawMessage{})
+	if storage.KindOf(err) == storage.KindInvalid { // --listen has left out the pages
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	return c.Ask(ctx, "spam.settings", antispam.SettingsChange{ChallengeFrom: new(0.0)}, &json.RawMessage{})
+}
+
 func (c nodeCommands) runDemoSQL(ctx context.Context, database, script string) error {
 	conn, err := sqlTarget(c.Invocation, sqlOptions{database: database}, "").Open(ctx)
 	if err != nil {
@@ -101,6 +123,9 @@ func (d demoInfo) sqlCommands(dir datadir.Dir) []string {
 //
 //go:embed demo/*.eml
 var samples embed.FS
+
+// samplesSender is the envelope sender of the samples. Its local part spares them a challenge.
+const samplesSender = "bounces@" + demodns.Samples
 
 // samplesTimeout bounds the delivery of all samples.
 const samplesTimeout = 10 * time.Second
@@ -180,5 +205,5 @@ func deliverSample(
 		}
 	}
 
-	return to, client.SendMail("samples@example.org", to, bytes.NewReader(message))
+	return to, client.SendMail(samplesSender, to, bytes.NewReader(message))
 }

@@ -19,6 +19,7 @@ import (
 	"trivet/node/config"
 	"trivet/node/datadir"
 	"trivet/node/nodetest"
+	"trivet/raft"
 )
 
 // startDemo runs a demo in this process until the test ends or stop is called.
@@ -92,6 +93,9 @@ func TestDemo(t *testing.T) {
 
 	if !strings.Contains(health.String(), "ok    backups: a demo needs none") {
 		t.Errorf("a demo is asked for backups:\n%s", health.String())
+	}
+	if strings.Contains(health.String(), "certificate acme") {
+		t.Errorf("a demo is asked for a certificate:\n%s", health.String())
 	}
 
 	for i, want := range []string{"* 4 EXISTS", "* 3 EXISTS"} {
@@ -210,6 +214,23 @@ func TestDemoAtATerminalEndsWithTheLogin(t *testing.T) {
 	for _, want := range []string{"Open http://127.0.0.1:8080/", d.Accounts[0].Password} {
 		if !strings.Contains(screen, want) {
 			t.Errorf("the last screen lacks %q:\n%s", want, screen)
+		}
+	}
+}
+
+func TestDemoEndsWithTheAddressAndThePassword(t *testing.T) {
+	one := demoInfo{Listen: demoSettings().Listen, Accounts: demoAccounts(), Trust: "certificate.pem", hasFirm: true}
+	one.Try = one.commands("data")
+	three := one
+	three.hasFirm, three.Nodes = false, []*demoNode{{Role: raft.RoleLeader}, {}, {}}
+
+	const mostLines = 37 // as in 0.5.0
+	want := "Open http://127.0.0.1:8080/ and log in as ann@demo.example, password " + one.Accounts[0].Password + "\n"
+	for _, write := range []func(io.Writer){one.text, one.terminalText, three.text, three.terminalText} {
+		var text strings.Builder
+		write(&text)
+		if got := text.String(); !strings.HasSuffix(got, want) || strings.Count(got, "\n") > mostLines {
+			t.Errorf("got\n%s\nwant at most %d lines, and last %q", got, mostLines, want)
 		}
 	}
 }

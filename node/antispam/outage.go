@@ -25,8 +25,8 @@ func (s *Service) Outage() smtp.Outage {
 	return &outage{service: s}
 }
 
-// outage implements [smtp.Outage]. Clients in the local networks are exempt, so that printers, monitors
-// and the demo can write while the line is down.
+// outage implements [smtp.Outage]. Clients in the local networks are exempt, so that printers and
+// monitors can write while the line is down.
 type outage struct {
 	service   *Service
 	published sync.Map // the last answer for the DMARC record of each hosted domain, as []string

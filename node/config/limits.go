@@ -6,6 +6,7 @@ import (
 	"trivet/auth"
 	"trivet/dns"
 	"trivet/imap"
+	"trivet/internal/node/demodns"
 	"trivet/smtp"
 	"trivet/storage"
 )
@@ -59,11 +60,20 @@ func (s Settings) SubmissionLimit() storage.SubmissionLimit {
 
 // NewResolver returns the DNS resolver that a node or a command uses for all lookups.
 func (s Settings) NewResolver() (*dns.Resolver, error) {
-	servers, err := dns.ParseServers(string(s.Resolver))
+	servers, err := s.dnsServers()
 	if err != nil {
 		return nil, Usagef("resolver: %w", err)
 	}
 	return dns.New(dns.Config{Servers: servers, Trusted: bool(s.ResolverValidates)}), nil
+}
+
+func (s Settings) dnsServers() ([]string, error) {
+	if s.Resolver != demodns.Setting {
+		return dns.ParseServers(string(s.Resolver))
+	}
+
+	address, err := demodns.Address()
+	return []string{address}, err
 }
 
 // OrUnlimited returns n, or -1 (unlimited) if n is 0.

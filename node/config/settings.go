@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"trivet/auth"
-	"trivet/dns"
 	"trivet/egress"
 	"trivet/imap"
 	"trivet/internal/feature/encryption"
@@ -244,7 +243,7 @@ func (s *Settings) Keys() []Key {
 			"how long a write may hang before the node steps down as leader",
 			&s.DiskTimeout},
 		{"resolver",
-			"DNS server to ask, as IP or IP:PORT; off: none; default: the system's",
+			"DNS server to ask, as IP or IP:PORT; off: none; demo: only the demo's names; default: the system's",
 			&s.Resolver},
 		{"resolver-validates",
 			"trust that the DNS server validates DNSSEC although it is not on loopback: on or off",
@@ -378,7 +377,7 @@ func (s *Settings) Check() error {
 			uint32(math.MaxUint32))
 	}
 	if s.Resolver != "" {
-		if _, err := dns.ParseServers(string(s.Resolver)); err != nil {
+		if _, err := s.dnsServers(); err != nil {
 			return Usagef("resolver: %w", err)
 		}
 	}

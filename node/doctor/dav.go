@@ -27,6 +27,7 @@ func (d *checkup) phones(ctx context.Context) (findings []health.Finding) {
 	case host == nil && len(used) == 0:
 	case host == nil:
 		warn(health.Say("dav-no-https"), health.Say("dav-no-https-advice"))
+	case d.node.Settings.Demonstrates(): // no phone reaches it
 	case !trusted:
 		warn(health.Say("dav-untrusted", name), health.Say("self-signed-advice"))
 		findings[0].Echo = true // of the finding on the certificate

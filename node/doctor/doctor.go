@@ -12,6 +12,7 @@ import (
 
 	"trivet/hosting"
 	"trivet/internal/feature"
+	"trivet/internal/node/demodns"
 	"trivet/node/antispam"
 	"trivet/node/backups"
 	"trivet/node/certs"
@@ -112,6 +113,11 @@ func (n *Node) examine(ctx context.Context, in Options) ([]health.Finding, error
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
 
+	var omitted []health.Finding
+	if n.Settings.Resolver == demodns.Setting && !in.Offline && len(in.Exchange) == 0 {
+		omitted = []health.Finding{{Check: health.Say("resolver"), Status: health.OK, Found: health.Say("resolver-demo")}}
+		in = offline
+	}
 	if in.Offline || n.Gate.CheckConnect() != nil {
 		in = offline
 	}
@@ -120,7 +126,7 @@ func (n *Node) examine(ctx context.Context, in Options) ([]health.Finding, error
 	if err != nil {
 		return nil, err
 	}
-	return d.withOthers(ctx, true, d.quick, d.slow), nil
+	return append(d.withOthers(ctx, true, d.quick, d.slow), omitted...), nil
 }
 
 // examineQuickly is like an offline examine, but repeats the last findings of the slow checks.

@@ -253,6 +253,8 @@ func (d *checkup) hostCertificate(ctx context.Context, name string) health.Findi
 		f.Status = health.Fail
 		f.Found = health.Say("certificate-for", health.Listed(certs.NamesOf(pair.Leaf)))
 		f.Advice = health.Say("certificate-name")
+	case d.node.certs.Keyring.IsSelfSigned(pair) && d.node.Settings.Demonstrates():
+		f.Found = health.Say("self-signed-demo")
 	case d.node.certs.Keyring.IsSelfSigned(pair):
 		f.Status, f.Found = health.Warn, health.Say("self-signed")
 		f.Advice = health.Say("self-signed-advice")

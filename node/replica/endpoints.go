@@ -3,12 +3,16 @@ package replica
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 
 	"trivet/hosting"
+	"trivet/internal/node/demodns"
 	"trivet/node/config"
 	"trivet/web"
 	pages "trivet/web/release"
@@ -25,11 +29,32 @@ var errNoPages = errors.New("there is no listener for https and no trusted proxy
 
 // PageURL returns the public URL of a path.
 func (r *Replica) PageURL(path string) (string, error) {
+	if host := r.demoHost(); host != "" {
+		return "http://" + host + path, nil
+	}
+
 	host := r.LinkHost()
 	if host == "" {
 		return "", errNoPages
 	}
 	return "https://" + host + path, nil
+}
+
+// demoHost returns the address on loopback of a demo's pages, or "". No browser finds the demo by its
+// name, or trusts its certificate.
+func (r *Replica) demoHost() string {
+	l := r.Listeners[config.ListenHTTP]
+	if l == nil || r.Settings.Resolver != demodns.Setting || !strings.HasSuffix(r.PublicName(), "."+config.DemoDomain) {
+		return ""
+	}
+
+	switch address, _ := netip.ParseAddrPort(l.Addr().String()); {
+	case address.Addr().IsLoopback():
+		return address.String()
+	case address.Addr().IsUnspecified():
+		return fmt.Sprint("localhost:", address.Port())
+	}
+	return ""
 }
 
 // settingLinkKey holds the secret that signs links.

@@ -75,17 +75,17 @@ func (s *Service) addClient(ctx context.Context, in NewClient) (out Registered, 
 
 // settleIssuer returns the issuer URL. If clients know none yet, it sets url, which defaults to the
 // public name.
-func (s *Service) settleIssuer(ctx context.Context, op, known, url string) (_ string, err error) {
+func (s *Service) settleIssuer(ctx context.Context, op, known, url string) (string, error) {
 	switch url = strings.TrimSuffix(url, "/"); {
 	case known != "" && (url == "" || url == known):
 		return known, nil
 	case known != "":
 		return "", control.Invalid(op, "other clients know this server as %s; "+
 			"remove them to change that", known)
-	case url == "":
-		url, err = s.PageURL("")
+	case url == "" && s.LinkHost() != "":
+		url = "https://" + s.LinkHost()
 	}
-	if err != nil || !auth.SecureURL(url) || strings.Count(url, "/") != 2 ||
+	if !auth.SecureURL(url) || strings.Count(url, "/") != 2 ||
 		strings.Contains(url, "?") {
 		return "", control.Invalid(op, "give the issuer as https://HOST")
 	}

@@ -66,7 +66,7 @@ func (r *guideReader) follow(step guideStep) {
 		r.exports += command + "\n"
 	case strings.HasPrefix(command, "trivet demo"):
 		demo := r.home.Start("ip", r.shell("exec "+command)...)
-		demo.Until("the demo", func() bool { return strings.Contains(demo.Printed(), "Ctrl-C") })
+		demo.Until("the demo", func() bool { return strings.Contains(demo.Printed(), " and log in") })
 		r.t.Cleanup(func() { demo.End(syscall.SIGTERM) })
 		r.printed += demo.Printed()
 	case strings.HasPrefix(command, "trivet certificate acme"):
@@ -99,7 +99,7 @@ func (r *guideReader) try(step guideStep) error {
 	cmd.Stdin = strings.NewReader(r.password() + "\n")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // without a terminal, prompts read Stdin
 	out, err := cmd.CombinedOutput()
-	if err != nil {
+	if isRefusal := strings.HasPrefix(step.output, "<** "); err != nil && !isRefusal {
 		return fmt.Errorf("%w\n%s", err, out)
 	}
 	if line := step.missingLine(string(out)); line != "" {

@@ -6,10 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
 
-// TestGuides runs the commands of the three guides and of the README as they are written, each page on
+// TestGuides runs the commands of the three guides, the README and the demo as they are written, each page on
 // empty machines, and expects the output that the page shows.
 func TestGuides(t *testing.T) {
 	t.Parallel()
@@ -27,6 +28,14 @@ func TestGuides(t *testing.T) {
 					reader.follow(step)
 				}
 			})
+		})
+	}
+
+	for name, flags := range map[string]string{"demo": "--firm", "demo-nodes": "--nodes 3"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			need.Program(t, "msmtp")
+			harness.Enclave(t, 3, func(network *harness.Network) { newGuideReader(t, network).tryDemo(flags) })
 		})
 	}
 }

@@ -5,11 +5,13 @@ import (
 	"encoding/pem"
 	"io"
 	"log"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -39,6 +41,7 @@ type Zone struct {
 	NegativeTTL atomic.Uint32 // in seconds
 	mu          sync.Mutex
 	records     []dns.RR
+	asked       map[string]bool
 }
 
 func NewZone(t *testing.T, records ...string) *Zone {
@@ -49,7 +52,7 @@ func NewZone(t *testing.T, records ...string) *Zone {
 // NewZoneAt is like [NewZone] at a given IP:PORT, for a test that has its own network.
 func NewZoneAt(t *testing.T, address string, records ...string) *Zone {
 	t.Helper()
-	z := &Zone{Address: address}
+	z := &Zone{Address: address, asked: map[string]bool{}}
 	udp, err := net.ListenPacket("udp", z.Address)
 	if err != nil {
 		t.Fatal(err)
@@ -83,6 +86,13 @@ func (z *Zone) Set(t *testing.T, lines ...string) {
 	z.records = records
 }
 
+// Asked returns the names in all queries so far, sorted.
+func (z *Zone) Asked() []string {
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	return slices.Sorted(maps.Keys(z.asked))
+}
+
 // ServeDNS implements dns.Handler.
 func (z *Zone) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 	z.mu.Lock()
@@ -91,6 +101,7 @@ func (z *Zone) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 	answer.Authoritative = true
 	answer.Rcode = dns.RcodeNameError
 	name := strings.ToLower(q.Question[0].Name)
+	z.asked[name] = true
 	for range 8 { // aliases
 		alias := ""
 		for _, rr := range z.records {
