@@ -5,7 +5,7 @@ RELEASED_STAGES := $(addprefix released-,main $(AREAS) $(MORE_STAGES))
 
 # The stages of `make test-release`. Each is a target that runs alone; keep it under 30 minutes.
 RELEASE_STAGES := $(MORE_STAGES) $(RELEASED_STAGES) test-race-all \
-	upgrades meaning test-package reproducible \
+	upgrades meaning test-package reproducible vet-darwin \
 	sqltools davclients samba packages workerd \
 	models delivery postfix schedules sqlforms sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
 	nemesis-mail nemesis-sql nemesis-outbox failover-haproxy failover-keepalived failover-dns \
