@@ -3,6 +3,7 @@ package pgsql_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -56,6 +57,7 @@ func savedFile(r *rand.Rand) (statement, file string) {
 // TestCopyBesidePostgreSQL wants the same rows from a file, or an error from both. Trivet may also refuse an end
 // marker within a line of the text format, at which PostgreSQL 15 cuts the line. If a final end marker lacks
 // its line end, which PostgreSQL refuses, Trivet may load all the rows that PostgreSQL loads without the marker.
+// Where PostgreSQL refuses LF beside CR LF, Trivet loads what PostgreSQL does with LF alone.
 func TestCopyBesidePostgreSQL(t *testing.T) {
 	need.FullRun(t)
 	t.Parallel()
@@ -72,8 +74,16 @@ func TestCopyBesidePostgreSQL(t *testing.T) {
 		statement, file := savedFile(r)
 		got, refusal := load(t, conn, statement, file)
 		want, err := load(t, peer, statement, file)
+		isMixed := refusal == nil && otherLineEnd.MatchString(fmt.Sprint(err))
+		if isMixed {
+			file = withLF(statement, file)
+			want, err = load(t, peer, statement, file)
+		}
 		if rows, isMarked := strings.CutSuffix(file, `\.`); isMarked && err != nil && refusal == nil {
 			want, _ = load(t, peer, statement, rows)
+		}
+		if isMixed { // withLF changes quoted values too
+			got, want = withoutCR.Replace(got), withoutCR.Replace(want)
 		}
 
 		if refusal == nil {
@@ -88,6 +98,44 @@ func TestCopyBesidePostgreSQL(t *testing.T) {
 	t.Logf("%d of %d files were loaded", loaded, generated())
 	if loaded < generated()/2 {
 		t.Errorf("%d of %d files were loaded, want half", loaded, generated())
+	}
+}
+
+var (
+	otherLineEnd = regexp.MustCompile("carriage return|newline")
+	withoutCR    = strings.NewReplacer("\r", "", `\r`, "")
+)
+
+// withLF replaces each CR LF of a file that no backslash escapes.
+func withLF(statement, file string) string {
+	if strings.Contains(statement, "csv") {
+		return strings.ReplaceAll(file, "\r\n", "\n")
+	}
+	return strings.NewReplacer("\\\r", "\\\r", "\r\n", "\n").Replace(file)
+}
+
+func TestCopyTakesLFBesideCRLF(t *testing.T) {
+	t.Parallel()
+	conn := connect(t, startTrivetIn(t, "postgresql"))
+	ask(t, conn, "CREATE TABLE t (a text, b text)")
+
+	for _, format := range []string{"csv", "text"} {
+		statement := "COPY t FROM STDIN (HEADER, DELIMITER ',', FORMAT " + format + ")"
+		rows, err := load(t, conn, statement, "a,b\n1,x\n2,y\n")
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for file, want := range map[string]string{
+			"a,b\n1,x\r\n2,y\r\n":      rows,
+			"a,b\r\n1,x\n2,y\r\n\\.\n": rows,
+			"a,b\n1,x\r2,y\n":          "class 22",
+			"a,b\r1,x\r\n2,y\r":        "class 22",
+		} {
+			if got, err := load(t, conn, statement, file); got != want {
+				t.Errorf("%s %q: got %q (%v), want %q", format, file, got, err, want)
+			}
+		}
 	}
 }
 

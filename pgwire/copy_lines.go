@@ -91,7 +91,7 @@ func (r *lineReader) cut(data []byte, i int) (size int, line []byte, err error) 
 
 	r.scanned = 0
 	switch {
-	case string(end) != r.end:
+	case (string(end) == "\r") != (r.end == "\r"): // unlike in PostgreSQL, LF may stand beside CR LF
 		return 0, nil, errLineEnd
 	case string(data[:i]) == `\.`:
 		return 0, nil, bufio.ErrFinalToken
