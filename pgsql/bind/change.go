@@ -72,7 +72,7 @@ func (b *binder) change(n *syntax.Change) []column {
 	}
 
 	b.inClause("UPDATE", func() { b.assignments(c, t) })
-	if n.Upsert && b.hasExactTypes() && b.triggersRepeatSubquery(c) {
+	if n.Upsert && b.hasExactTypes() && c.triggersRepeat(b.varies) {
 		b.check(c.assignments(), pgsql.Unsupported("a volatile subquery for several columns in an upsert with a BEFORE UPDATE trigger",
 			"compute the values in the inserted rows and use excluded, or declare the subquery's functions STABLE"))
 	}

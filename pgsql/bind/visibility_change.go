@@ -78,9 +78,12 @@ func (b *binder) mustStream(c *change) bool {
 
 // triggersRepeatSubquery reports whether the columns of a SET could come from different rows of one
 // subquery. Unless the change is streamed, the call of its triggers has a copy of that for each column.
-func (b *binder) triggersRepeatSubquery(c *change) bool {
+func (b *binder) triggersRepeatSubquery(c *change) bool { return c.triggersRepeat(b.isVolatile) }
+
+// triggersRepeat reports whether the call of the triggers would copy a subquery that satisfies mayDiffer.
+func (c *change) triggersRepeat(mayDiffer func(syntax.Node) bool) bool {
 	takesRow := func(g *routine.Trigger) bool { return g.Row && g.Timing == routine.Before && g.Fires("UPDATE") }
-	isVolatile := func(a syntax.Assignment) bool { return pgrewrite.SharesSubquery(a) && b.isVolatile(a.X) }
+	isVolatile := func(a syntax.Assignment) bool { return pgrewrite.SharesSubquery(a) && mayDiffer(a.X) }
 	return slices.ContainsFunc(c.Set, isVolatile) && slices.ContainsFunc(routine.Triggers(c.table), takesRow)
 }
 
