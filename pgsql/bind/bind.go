@@ -103,6 +103,7 @@ type binder struct {
 	tree            *syntax.Tree
 	rules           typing
 	plan            *Plan
+	chosen          map[int]string // see [Routines]; nil for others
 	scope           *scope
 	uses            map[string]int  // number of occurrences of each parameter
 	fields          map[string]bool // names that follow a dot

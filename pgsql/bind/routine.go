@@ -155,7 +155,7 @@ func (b *binder) choose(c invocation) (best *overload) {
 		case best == nil || o.cost < best.cost:
 			best = o
 			tied = false
-		case o.cost == best.cost:
+		case o.cost == best.cost && !best.hides(o):
 			tied = true
 		}
 	}
@@ -252,6 +252,7 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 	}
 
 	b.noteCall(c.Call, o.Routine)
+	b.noteChoice(c, o)
 	b.expectStored(literal(o.Key()))
 	args = append([]string{b.afterSnapshots(literal(o.Key())), literal(described.Omitted), literal(int64(form))}, args...)
 	b.scope.writes = b.scope.writes || effects.Writes && b.scope.inSelectList

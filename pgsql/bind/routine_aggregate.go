@@ -41,6 +41,7 @@ func (b *binder) userAggregate(c invocation) (value, bool) {
 		b.noteAggregate(c.Call)
 	}
 
+	b.noteChoice(c, o)
 	t := o.Result(b.Schema)
 	return value{Type: t.Type, enum: t.Enum}, true
 }

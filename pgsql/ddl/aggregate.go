@@ -34,9 +34,9 @@ func (c routineChange) createAggregate() {
 	if r.Aggregate.State == "" || functions["sfunc"] == "" {
 		fail("42P13", "an aggregate needs SFUNC and STYPE")
 	}
-	r.AddSupport(c.schema(), functions["sfunc"])
+	r.AddSupport(c.schema(), functions["sfunc"], c.toHome)
 	if final := functions["finalfunc"]; final != "" {
-		r.AddSupport(c.schema(), final)
+		r.AddSupport(c.schema(), final, c.toHome)
 	}
 	r.Returns = c.checkAggregate(r)
 	old := c.routines().Find(r.Key())

@@ -8,6 +8,7 @@ import (
 
 	"trivet/internal/pgsql/altertable"
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/overload"
 	"trivet/internal/pgsql/pgddl"
 	"trivet/internal/pgsql/plpgsql"
 	"trivet/internal/pgsql/routine"
@@ -140,7 +141,7 @@ func (c routineChange) createRoutine() {
 		}
 	}
 	c.checkRoutine(r, body)
-	r = r.WithSources(func(source string) string { return routine.ToHome(c.schema(), source) })
+	r = r.WithSources(func(source string) string { return c.toHome(source, r.Inputs()) })
 	old := c.routines().Find(r.Key())
 	if old != nil {
 		c.checkReplacement(old, r)
@@ -154,6 +155,11 @@ func (c routineChange) createRoutine() {
 			}
 		}
 	}
+}
+
+// toHome returns a source within a routine as it is stored.
+func (c routineChange) toHome(source string, inputs []routine.Param) string {
+	return overload.ToHome(c.schema(), source, overload.OfParameters(inputs))
 }
 
 // result parses RETURNS, or derives the result from the output parameters.

@@ -6,6 +6,7 @@ import (
 
 	"trivet/internal/pgsql/hint"
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/overload"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -133,7 +134,8 @@ func (c routineChange) createTrigger() {
 		g.Row = c.OneOf("ROW", "STATEMENT") == "ROW"
 	}
 	if c.Accept("WHEN", "(") {
-		g.When = routine.ToHome(c.schema(), c.Until())
+		table := namespace.SQL(c.schema().Path.Full(t.Name))
+		g.When = overload.ToHome(c.schema(), c.Until(), overload.Scope{Tables: []string{table + " AS old", table + " AS new"}})
 		c.Expect(")")
 	}
 	c.triggerAction(g)

@@ -30,12 +30,22 @@ var (
 // an expression, a query or the inline body of a function. A part that cannot be parsed is kept for
 // the binder to report.
 func Rewrite(source string, rename func(kind Kind, written string) string) string {
+	return rewriter{rename: rename}.source(source)
+}
+
+// RewriteCalls is like [Rewrite] for the names of functions. rename gets each call in the tree of its statement.
+func RewriteCalls(source string, rename func(*syntax.Tree, *syntax.Call) string) string {
+	keep := func(_ Kind, written string) string { return written }
+	return rewriter{rename: keep, renameCall: rename}.source(source)
+}
+
+func (w rewriter) source(source string) string {
 	var out strings.Builder
 	done, begun := 0, false
 	for t := range syntax.Scan(source) {
 		switch {
 		case t.Is(";"):
-			out.WriteString(rewritePart(source[done:t.Pos], rename) + ";")
+			out.WriteString(w.part(source[done:t.Pos]) + ";")
 			done, begun = t.End(), false
 		case !begun && bodyWords.Has(t.Text):
 			out.WriteString(source[done:t.End()])
@@ -44,11 +54,11 @@ func Rewrite(source string, rename func(kind Kind, written string) string) strin
 			begun = true
 		}
 	}
-	return out.String() + rewritePart(source[done:], rename)
+	return out.String() + w.part(source[done:])
 }
 
-// rewritePart rewrites one statement or expression.
-func rewritePart(source string, rename func(Kind, string) string) string {
+// part rewrites one statement or expression.
+func (w rewriter) part(source string) string {
 	leads := []string{"SELECT "}
 	if statementVerbs.Has(syntax.Verb(source)) {
 		leads = []string{"", "SELECT "}
@@ -58,7 +68,7 @@ func rewritePart(source string, rename func(Kind, string) string) string {
 		if err != nil {
 			continue
 		}
-		w := rewriter{tree: tree, rename: rename, edits: map[int]edit{}, common: map[string]int{}, seen: map[any]bool{}}
+		w.tree, w.edits, w.common, w.seen = tree, map[int]edit{}, map[string]int{}, map[any]bool{}
 		w.walk(reflect.ValueOf(tree.Root))
 		return w.apply(lead + source)[len(lead):]
 	}
@@ -72,6 +82,8 @@ type rewriter struct {
 	edits  map[int]edit   // by position in the source
 	common map[string]int // counts the CTEs in scope
 	seen   map[any]bool   // a node may be in several lists
+
+	renameCall func(*syntax.Tree, *syntax.Call) string // if set, it replaces rename for functions
 }
 
 type edit struct {
@@ -124,7 +136,7 @@ func (w *rewriter) visit(node any) {
 			w.object(Relation, name)
 		}
 	case *syntax.Call:
-		w.object(Function, n.Name)
+		w.call(n)
 		if sequenceFunctions.Has(n.Name.Name) && len(n.Args) > 0 {
 			w.literal(n.Args[0])
 		}
@@ -152,6 +164,13 @@ func (w *rewriter) leave(with []*syntax.CommonTable) {
 	for _, t := range with {
 		w.common[t.Name]--
 	}
+}
+
+func (w rewriter) call(n *syntax.Call) {
+	if w.renameCall != nil {
+		w.rename = func(Kind, string) string { return w.renameCall(w.tree, n) }
+	}
+	w.object(Function, n.Name)
 }
 
 func (w *rewriter) object(kind Kind, n *syntax.Name) {

@@ -14,6 +14,13 @@ type action func(*table)
 
 // readAlterRelation reads ALTER of a table, view or sequence. ALTER TABLE accepts any of them.
 func readAlterRelation(r *reader, kind, name string, optional bool) statement {
+	has := func(word string) bool {
+		return slices.ContainsFunc(r.Tokens[r.At:], func(t syntax.Token) bool { return t.Is(word) })
+	}
+	if !has("ALTER") || !has("ADD") { // what is added sees a column's new type
+		r.seeTable(name)
+	}
+
 	kinds, change := kindCodes[kind], readRelationChange(r, kind)
 	if kind == "TABLE" {
 		kinds = "rvmS"

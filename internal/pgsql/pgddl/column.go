@@ -34,6 +34,7 @@ func readColumn(r *reader) *columnDefinition {
 
 func readColumnType(r *reader, d *columnDefinition) {
 	d.typeName = r.typeName(clauseWords...)
+	r.seeColumn(d.name, d.typeName)
 	readColumnClauses(r, d)
 }
 

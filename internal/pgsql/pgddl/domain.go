@@ -14,7 +14,7 @@ const maxLineage = 32
 
 func readDomain(r *reader, name string) statement {
 	r.Accept("AS")
-	definition := &columnDefinition{name: name}
+	definition := &columnDefinition{name: "value"}
 	readColumnType(r, definition)
 	if definition.Generated+definition.Identity != "" {
 		fail("42601", "a domain cannot be generated")
@@ -73,6 +73,7 @@ func readAlterDomain(r *reader, name string) statement {
 	if s := readTypeChange(r, name); s != nil {
 		return s
 	}
+	r.seeColumn("value", r.storedType(name))
 	change := readDomainChange(r)
 	return func(m *migration) {
 		if m.typeNote(name).Kind != schema.DomainNote {

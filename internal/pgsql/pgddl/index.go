@@ -25,6 +25,7 @@ func readIndex(r *reader, unique bool) statement {
 	}
 	r.Expect("ON")
 	name := r.tableName()
+	r.seeTable(name)
 	x.Method = "btree"
 	if r.Accept("USING") {
 		x.Method = r.identifier()

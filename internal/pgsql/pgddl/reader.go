@@ -1,11 +1,13 @@
 package pgddl
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/overload"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -16,6 +18,7 @@ import (
 type reader struct {
 	syntax.Cursor
 	schema *schema.Schema // with the session's search path
+	scope  overload.Scope // the columns that are known so far
 }
 
 // rest reads to the end of the statement.
@@ -109,7 +112,18 @@ func (r *reader) name() string {
 }
 
 // resolved returns an expression or a query of the statement as it is stored: for the home path.
-func (r *reader) resolved(source string) string { return routine.ToHome(r.schema, source) }
+func (r *reader) resolved(source string) string { return overload.ToHome(r.schema, source, r.scope) }
+
+// seeTable lets the expressions that follow see the columns of a table with a written name.
+func (r *reader) seeTable(name string) { r.scope.Tables = []string{namespace.SQL(name)} }
+
+// seeColumn lets them see a column of a stored type.
+func (r *reader) seeColumn(name, stored string) {
+	if !r.schema.Path.IsHome() { // there, no call has a choice
+		canonical := routine.Canonical(r.schema, cmp.Or(serials[stored], stored))
+		r.scope.Values = append(r.scope.Values, routine.Param{Name: name, Type: canonical})
+	}
+}
 
 // storedType returns the stored name of a written type.
 func (r *reader) storedType(written string) string { return routine.StoredType(r.schema, written) }

@@ -43,13 +43,14 @@ func (r *Routine) supportParams(final bool) []Param {
 }
 
 // AddSupport adds a written name to an aggregate: first that of its transition function, and then that
-// of its final function.
-func (r *Routine) AddSupport(s *schema.Schema, name string) {
+// of its final function. toHome is like [ToHome] for a body with these parameters.
+func (r *Routine) AddSupport(s *schema.Schema, name string, toHome func(string, []Param) string) {
+	params := r.supportParams(r.Body != "")
 	var args []string
-	for i, p := range r.supportParams(r.Body != "") {
+	for i, p := range params {
 		args = append(args, fmt.Sprintf("$%d::%s", i+1, namespace.Spell(FullType(s, p.Type))))
 	}
-	r.Body += ToHome(s, "RETURN "+namespace.SQL(name)+"("+strings.Join(args, ", ")+");")
+	r.Body += toHome("RETURN "+namespace.SQL(name)+"("+strings.Join(args, ", ")+");", params)
 }
 
 // Supports returns the functions that AddSupport has added, or nil if the routine is no aggregate.

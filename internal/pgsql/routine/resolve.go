@@ -104,10 +104,14 @@ func ToHome(s *schema.Schema, source string) string {
 	})
 }
 
+// InOneSchema reports whether routines of one name are all in the same schema.
+func InOneSchema(found []*Routine) bool {
+	return !slices.ContainsFunc(found, func(r *Routine) bool { return r.Name != found[0].Name })
+}
+
 // requireOneSchema refuses the name of a function if its arguments would decide between schemas.
 func requireOneSchema(s *schema.Schema, written string) {
-	found := OnPath(s, written)
-	if slices.ContainsFunc(found, func(r *Routine) bool { return r.Name != found[0].Name }) {
+	if !InOneSchema(OnPath(s, written)) {
 		pgsql.Abort(pgsql.Unsupported("a definition that calls "+written+"(), which several schemas of the search path have,",
 			"write the function's schema before its name"))
 	}

@@ -138,7 +138,7 @@ func userType(s *schema.Schema, name string) Type {
 		return TypeOf(t)
 	}
 	if lineage := pgsql.Must(s.Lineage(name)); lineage != nil {
-		t := TypeNamed(s, canonicalBase(s, lineage[len(lineage)-1]))
+		t := TypeNamed(s, Canonical(s, lineage[len(lineage)-1].Base))
 		t.Domain = name
 		return t
 	}
@@ -149,13 +149,13 @@ func userType(s *schema.Schema, name string) Type {
 	return RowOf(s, t)
 }
 
-// canonicalBase returns the base type of a domain as SQL.
-func canonicalBase(s *schema.Schema, d *schema.Domain) string {
-	if Builtin(s, d.Base).Known() {
-		return d.Base
+// Canonical returns the canonical name of a type with a stored name.
+func Canonical(s *schema.Schema, stored string) string {
+	if Builtin(s, stored).Known() {
+		return stored
 	}
-	element := strings.TrimRight(d.Base, "[]")
-	return syntax.Identifier(element) + d.Base[len(element):]
+	element := strings.TrimRight(stored, "[]")
+	return syntax.Identifier(element) + stored[len(element):]
 }
 
 // columnType resolves the rest of table.column%TYPE.
