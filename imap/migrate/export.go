@@ -87,7 +87,7 @@ func (ex *exporting) run(ctx context.Context) error {
 	}
 	slices.Sort(names)
 	if files, ok := ex.target.(*mboxTarget); ok {
-		if err := files.own(all); err != nil {
+		if err := files.own(all, names); err != nil {
 			return err
 		}
 	}
@@ -171,13 +171,17 @@ type written map[string]string
 func (w written) claim(path string) error {
 	other := w[strings.ToLower(path)]
 	w[strings.ToLower(path)] = path
-	a, errA := os.Stat(path)
-	b, errB := os.Stat(other)
-	if errA == nil && errB == nil && os.SameFile(a, b) {
+	if isSameFile(path, other) {
 		return fmt.Errorf("%s and %s are the same on this file system; rename one of the "+
 			"mailboxes, or export to another disk", other, path)
 	}
 	return nil
+}
+
+func isSameFile(path, other string) bool {
+	a, errA := os.Stat(path)
+	b, errB := os.Stat(other)
+	return errA == nil && errB == nil && os.SameFile(a, b)
 }
 
 var bodyLine = lazyregexp.New(`^\* \d+ FETCH \(UID (\d+) FLAGS \(([^)]*)\) INTERNALDATE "([^"]*)" RFC822\.SIZE (\d+) BODY\[\] \{(\d+)\}$`)

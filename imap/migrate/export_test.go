@@ -154,3 +154,37 @@ func TestExportBesideAnotherAccounts(t *testing.T) {
 	_, err = second.export("mbox", mbox)
 	must(t, err)
 }
+
+func TestExportIsRefusedOnlyForAnotherAccountsFile(t *testing.T) {
+	t.Parallel()
+	first := newAccount(t)
+	second := first.newAccount(t)
+	for _, a := range []*account{first, second} {
+		a.do(`CREATE "Work/Old mail"`, "CREATE Bills")
+	}
+	first.add("INBOX", "", letter("one"))
+	second.add("Work/Old mail", "", letter("two"))
+	second.add("Bills", "", letter("three"))
+
+	dir := t.TempDir()
+	for i, step := range []struct {
+		by      *account
+		only    []string
+		refused bool
+	}{
+		{first, []string{"INBOX"}, false},
+		{second, []string{"Work/Old mail"}, false},
+		{second, []string{"Work/Old mail"}, false},
+		{second, []string{"Bills", "INBOX"}, true},
+		{first, []string{"INBOX"}, false},
+		{first, nil, true},
+	} {
+		_, err := step.by.export("mbox", dir, step.only...)
+		if (err != nil) != step.refused || err != nil && !strings.Contains(err.Error(), "another account") {
+			t.Errorf("step %d: error = %v, want a refusal: %t", i+1, err, step.refused)
+		}
+	}
+
+	const oneAndTwo = 2
+	first.newAccount(t).run(openMbox(dir), Options{}, oneAndTwo, 0, 0)
+}

@@ -72,7 +72,8 @@ func unescapeDirectory(name string) string {
 	return name
 }
 
-func (t *mboxTarget) begin(mailbox string, _ []string, to *notes) (err error) {
+// mboxName returns the path of a mailbox's file within an export.
+func mboxName(mailbox string, to *notes) string {
 	levels := strings.Split(mailbox, storage.Delimiter)
 	for i, level := range levels {
 		if i < len(levels)-1 {
@@ -81,7 +82,11 @@ func (t *mboxTarget) begin(mailbox string, _ []string, to *notes) (err error) {
 		levels[i] = fileName(level, mailbox, to)
 	}
 	levels[len(levels)-1] += ".mbox"
-	t.path = filepath.Join(t.root, filepath.Join(levels...))
+	return filepath.Join(levels...)
+}
+
+func (t *mboxTarget) begin(mailbox string, _ []string, to *notes) (err error) {
+	t.path = filepath.Join(t.root, mboxName(mailbox, to))
 	if err := cmp.Or(t.written.claim(t.path), durable.MkdirAll(filepath.Dir(t.path))); err != nil {
 		return err
 	}

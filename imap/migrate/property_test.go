@@ -166,10 +166,10 @@ var formats = map[string]struct {
 	source func(*testing.T, string) Source
 }{"maildir": {NewMaildir, openMaildir}, "mbox": {NewMbox, asMbox}}
 
-func (a *account) export(format, dir string) (Exported, error) {
+func (a *account) export(format, dir string, only ...string) (Exported, error) {
 	to, err := formats[format].target(dir)
 	must(a.t, err)
-	return Export(a.t.Context(), a.session(), to, nil, silent{})
+	return Export(a.t.Context(), a.session(), to, only, silent{})
 }
 
 // dump returns all mailboxes with the dates and bytes of their messages.
