@@ -138,13 +138,16 @@ func TestReadingOfAChangedQuery(t *testing.T) {
 		view, complaint string
 	}{
 		{autoLevel - 1, "Old", "UTC", QueryChange{SQL: lastMonth}, "", "upgrade all nodes"},
-		{autoLevel - 1, "Old", "UTC", QueryChange{SQL: "SELECT 1"}, "_zone=UTC", ""},
+		{autoLevel - 1, "Old", "UTC", QueryChange{SQL: "SELECT 1"}, "_zone=UTC", "in the dialect sqlite"},
 		{autoLevel, "Old", "UTC", QueryChange{SQL: "SELECT 1"}, "_zone=UTC", ""},
-		{autoLevel, "Old", "UTC", QueryChange{SQL: "SELECT 2"}, "_zone=UTC", ""},
-		{autoLevel, "Old", "CET", QueryChange{SQL: lastMonth}, "_dialect=auto&_zone=CET", "it runs in auto"},
+		{autoLevel, "Old", "UTC", QueryChange{SQL: "SELECT 2"}, "_zone=UTC", "in the dialect sqlite"},
+		{autoLevel, "Old", "CET", QueryChange{SQL: lastMonth}, "_dialect=auto&_zone=CET", "in the dialect auto"},
 		{autoLevel, "Old", "CET", QueryChange{Dialect: "sqlite"}, "_dialect=sqlite&_zone=CET", "only the year"},
 		{autoLevel, "New", "UTC", QueryChange{SQL: "SELECT 1", Dialect: "postgresql"}, "", "choose auto or sqlite"},
-		{autoLevel, "New", "UTC", QueryChange{SQL: "SELECT @name"}, "_dialect=sqlite&_zone=UTC", "refuses it"},
+		{autoLevel, "New", "UTC", QueryChange{SQL: "SELECT @name"}, "_dialect=sqlite&_zone=UTC", "in the dialect sqlite"},
+		{autoLevel, "Alike", "UTC", QueryChange{SQL: "SELECT 1"}, "_dialect=auto&_zone=UTC", "in the dialect auto"},
+		{autoLevel, "Alike", "UTC", QueryChange{}, "_dialect=auto&_zone=UTC", ""},
+		{autoLevel, "Chosen", "UTC", QueryChange{SQL: "SELECT 1", Dialect: "auto"}, "_dialect=auto&_zone=UTC", ""},
 	} {
 		f.SetLevel(step.level)
 		f.schedule.Name, f.schedule.Zone = step.name, step.zone

@@ -90,23 +90,13 @@ func (s *Service) forOlderNodes(ctx context.Context, in Schedule, q storage.Team
 	return question.Saved(q, r), nil
 }
 
-// warnOfReadings returns a warning if the answer depends on a dialect that the caller has not chosen.
-func (s *Service) warnOfReadings(ctx context.Context, in Schedule, q storage.TeamQuery) string {
-	used := cmp.Or(question.OfSaved(q).Dialect, dialect.SQLite)
-	if used == dialect.PostgreSQL || !s.hasDialects(ctx, in.Database) {
+// nameDialect says which dialect a new schedule or a new text of its query gets, if there is a choice.
+func (s *Service) nameDialect(ctx context.Context, in Schedule, stored, q storage.TeamQuery) string {
+	if _, err := s.Get(ctx, in.Key); err == nil && q.SQL == stored.SQL || !s.hasDialects(ctx, in.Database) {
 		return ""
 	}
-
-	if used == dialect.SQLite {
-		if err := s.answer(ctx, in, q, dialect.Auto).err; err != nil {
-			return fmt.Sprintf("the query runs in the dialect sqlite, and 'trivet sql' refuses it (%v); check it, or give --dialect sqlite", err)
-		}
-	}
-	if !s.readingsDiffer(ctx, in, q) {
-		return ""
-	}
-	return "the dialects auto (that of 'trivet sql') and sqlite give this query different answers; it runs in " + used +
-		" unless you give --dialect"
+	return "the query runs in the dialect " + cmp.Or(question.OfSaved(q).Dialect, dialect.SQLite) +
+		"; LIKE, dates, formats and headings differ between dialects, so choose one with --dialect"
 }
 
 // review tells the owner of a query without a dialect if the shell would give it another answer. It then records

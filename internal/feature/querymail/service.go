@@ -94,9 +94,9 @@ func (s *Service) SetWithQuery(ctx context.Context, in state.Schedule, to QueryC
 		if warning, err = s.try(ctx, in, query); err != nil {
 			return "", err
 		}
-		if warning == "" && to.SQL != "" && to.Dialect == "" {
-			warning = s.warnOfReadings(ctx, in, query)
-		}
+	}
+	if to.Dialect == "" {
+		warning = strings.Trim(warning+"; "+s.nameDialect(ctx, in, stored, query), "; ")
 	}
 
 	if query != stored {
