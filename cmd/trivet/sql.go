@@ -263,11 +263,32 @@ func (s *sqlShell) runNamedQuery(ctx context.Context, name string, set []string)
 		return err
 	}
 	if address, given := values["account"]; given {
-		if err := s.checkAccount(ctx, address); err != nil {
-			return err
-		}
+		err = s.checkAccount(ctx, address)
+	} else {
+		err = s.noteOwnAccount(ctx, q)
+	}
+	if err != nil {
+		return err
 	}
 	return s.run(ctx, sql)
+}
+
+// noteOwnAccount tells an administrator who has logged in that a query leaves out the other accounts.
+func (s *sqlShell) noteOwnAccount(ctx context.Context, q storage.MailQuery) error {
+	_, err := q.With(map[string]string{"account": ""})
+	if isPersonal := err == nil; !isPersonal || s.options.connect == "" {
+		return nil
+	}
+
+	found, err := s.conn.Exec(ctx, "SELECT address FROM account WHERE admin AND address IN (SELECT account FROM me)").ReadAll()
+	if err != nil {
+		return s.explain(err)
+	}
+	for _, row := range found[0].Rows {
+		fmt.Fprintf(s.cli.Err, "warning: this query covers the account %s, not all accounts; "+
+			"name another with --set account=ADDRESS, or run it on the server without --connect\n", row[0])
+	}
+	return nil
 }
 
 // checkAccount refuses an address whose mail the session cannot ask about, which would look like an empty mailbox.
