@@ -78,10 +78,6 @@ func (c databaseCommands) databaseCreateCommand() *cobra.Command {
 		if err := c.Ask(cmd.Context(), "database.create", in, &made); err != nil {
 			return err
 		}
-		if made.Dialect == "" && in.Dialect != dialect.Auto { // an older node ignores the dialect
-			return fmt.Errorf("database %s was created with the dialect auto, because the node runs "+
-				"an older release; upgrade it, and run 'trivet database convert'", made.Name)
-		}
 
 		if !cmd.Flags().Changed("dialect") {
 			fmt.Fprintf(c.Err, "warning: without --dialect, the dialect is guessed for each table, and dates and amounts may go "+

@@ -82,6 +82,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	root := cli.Group("trivet", "The mail of a domain and SQL databases, in one binary")
 	root.SilenceErrors = true
 	root.SilenceUsage = true
+	root.PersistentPreRunE = nodeCommands{c}.refuseIgnoredFlags
 	root.CompletionOptions.HiddenDefaultCmd = true
 
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {

@@ -174,12 +174,12 @@ func (c accountCommands) setCommand() *cobra.Command {
 		}
 		return flags.Set("quota-bytes", fmt.Sprint(int64(quota)))
 	}
-	cmd.PostRunE = func(cmd *cobra.Command, args []string) error { return c.confirmChange(cmd, args[0]) }
+	cmd.PostRunE = func(cmd *cobra.Command, args []string) error { return c.warnAfterChange(cmd, args[0]) }
 	return cmd
 }
 
-// confirmChange fails if a node of an earlier release has ignored a flag, and warns of what stays in effect.
-func (c accountCommands) confirmChange(cmd *cobra.Command, address string) error {
+// warnAfterChange warns of what stays in effect after 'account set'.
+func (c accountCommands) warnAfterChange(cmd *cobra.Command, address string) error {
 	on := func(flag string) bool { return cmd.Flag(flag).Value.String() == "true" }
 	if on("dry-run") {
 		return nil
@@ -187,20 +187,15 @@ func (c accountCommands) confirmChange(cmd *cobra.Command, address string) error
 	if on("disabled") {
 		c.warnOfForwarding(cmd, address)
 	}
-	if !cmd.Flags().Changed("admin") && !on("remove-password") && !on("no-password") {
+	if !on("no-password") || on("password-stdin") {
 		return nil
 	}
 
 	view, err := c.view(cmd, address)
-	const ignored = "the node has ignored %s, because it runs an older release; upgrade it"
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case cmd.Flags().Changed("admin") && view.Admin != on("admin"):
-		return fmt.Errorf(ignored, "--admin")
-	case on("remove-password") && !view.NoPassword:
-		return fmt.Errorf(ignored, "--remove-password")
-	case on("no-password") && !view.NoPassword && !on("password-stdin"):
+	}
+	if !view.NoPassword {
 		fmt.Fprintf(c.Err, "trivet: warning: --no-password is for new accounts; to end a password that %s has, "+
 			"give --remove-password\n", view.Address)
 	}
