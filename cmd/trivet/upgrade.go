@@ -27,10 +27,19 @@ func (c nodeCommands) upgradeCommand() *cobra.Command {
 	flags.StringVar(&u.Install, "run", "", "shell command that installs the release on "+
 		"$TRIVET_HOST and restarts node $TRIVET_NODE; empty: you are told when to do that")
 	flags.DurationVar(&u.Patience, "timeout", 15*time.Minute, "how long to wait for each node")
+	flags.StringVar(&u.Old, "old", "", "with --check: binary whose answers are compared with the new one's; empty: the one in use")
+	flags.DurationVar(&u.CompareTime, "compare-time", 3*time.Minute,
+		"with --check: time for running all views and saved queries; 0: compare none")
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if u.CheckOnly && u.Install != "" {
 			return cli.UsageOf(cmd, errors.New("give either --check or --run, not both"))
+		}
+		if !u.CheckOnly && (u.Old != "" || flags.Changed("compare-time")) {
+			return cli.UsageOf(cmd, errors.New("--old and --compare-time need --check"))
+		}
+		if u.CompareTime < 0 {
+			return cli.UsageOf(cmd, errors.New("--compare-time cannot be negative"))
 		}
 
 		u.Binary = args[0]
@@ -49,8 +58,16 @@ func (c nodeCommands) upgradeCommand() *cobra.Command {
 func upgradeText(w io.Writer, r upgrade.Result) {
 	fmt.Fprintf(w, "release\t%v\nverified\t%d messages and files of %s, %d databases\n",
 		r.Release, r.Messages, config.Size(r.Bytes).Rounded(), r.Databases)
+	if r.Compared > 0 {
+		fmt.Fprintf(w, "compared\t%d views and saved queries\n", r.Compared)
+	}
+
 	for _, change := range r.Changes {
 		fmt.Fprintf(w, "change\t%s\n", change)
+	}
+
+	for _, line := range r.NotCompared {
+		fmt.Fprintf(w, "not compared\t%s\n", line)
 	}
 
 	for _, node := range r.Upgraded {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"time"
 
 	"trivet/hosting"
 	"trivet/node/apps"
@@ -32,13 +33,25 @@ func Changes(ctx context.Context, dir datadir.Dir) (lines []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	store, err := storage.Open(storage.Config{Dir: string(dir), Logger: slog.New(slog.DiscardHandler)})
+	store, err := openStopped(dir)
 	if err != nil {
 		return nil, err
 	}
 
 	lines, err = tryStored(ctx, store, cmp.Or(restored, store.Level()))
+	lines = append(lines, comparisonAdvice(ctx, dir, store)...)
 	return lines, errors.Join(err, store.Close())
+}
+
+func openStopped(dir datadir.Dir) (*storage.Store, error) {
+	return storage.Open(storage.Config{Dir: string(dir), Logger: slog.New(slog.DiscardHandler)})
+}
+
+// translateSQL lets a store take PostgreSQL's SQL until stop is called.
+func translateSQL(ctx context.Context, store *storage.Store) (stop func()) {
+	server := pgwire.New(pgwire.Config{Databases: store})
+	store.SetSQLTranslator(server.Translate)
+	return func() { _ = server.Shutdown(ctx) } // it has no connections to wait for
 }
 
 // trial compiles the programs of a state. It changes nothing.
@@ -46,13 +59,13 @@ type trial struct {
 	store *storage.Store
 	level int // the feature level under which the state was last in use
 	lines []string
+
+	checkTime time.Duration // spent on CHECK constraints
 }
 
 // tryStored returns a line for each stored program that would fail or differ.
 func tryStored(ctx context.Context, store *storage.Store, level int) ([]string, error) {
-	translator := pgwire.New(pgwire.Config{Databases: store})
-	defer translator.Shutdown(ctx)
-	store.SetSQLTranslator(translator.Translate)
+	defer translateSQL(ctx, store)()
 
 	t := &trial{store: store, level: level}
 	err := errors.Join(t.sites(ctx), t.applications(ctx), t.scripts(ctx), t.databases(ctx), t.savedQueries(ctx),
@@ -63,8 +76,12 @@ func tryStored(ctx context.Context, store *storage.Store, level int) ([]string, 
 // report adds a line for a problem, unless that is nil.
 func (t *trial) report(subject string, problem error) {
 	if problem != nil {
-		t.lines = append(t.lines, strings.Join(strings.Fields(fmt.Sprintf("%s: %.600s", subject, problem)), " "))
+		t.lines = append(t.lines, oneLine(subject, problem))
 	}
+}
+
+func oneLine(subject string, problem error) string {
+	return strings.Join(strings.Fields(fmt.Sprintf("%s: %.600s", subject, problem)), " ")
 }
 
 func (t *trial) sites(ctx context.Context) error {

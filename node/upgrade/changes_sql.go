@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/node/answers"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgddl"
 	"trivet/internal/pgsql/plpgsql"
@@ -108,6 +109,8 @@ func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) 
 		d.lines = append(d.lines, fmt.Sprintf("database %s: %s keeps the results of an earlier release, which may be wrong; %s",
 			d.name, r.Object, remedy))
 	}
+
+	d.nameFailedChecks(ctx, s)
 }
 
 func (d definitions) compileSQLite(ctx context.Context) {
@@ -136,6 +139,8 @@ func (d definitions) compileSQLite(ctx context.Context) {
 			d.compile(ctx, object, sql)
 		}
 	}
+
+	d.nameFailedChecks(ctx, s)
 }
 
 // groupsASet reports whether translated SQL has GROUP BY and the emulation of a function that returns rows.
@@ -177,34 +182,23 @@ func firingStatement(s *schema.Schema, trigger schema.Object) (string, error) {
 }
 
 func (t *trial) savedQueries(ctx context.Context) error {
-	all, err := t.store.Levels.List(ctx, "saved-query")
-	for _, p := range all {
-		in, name, _ := strings.Cut(p.Label, ": ")
-		t.report(fmt.Sprintf("saved query %q would fail", p.Name), t.savedQuery(ctx, p.Account, in, name))
-	}
-	return err
-}
-
-func (t *trial) savedQuery(ctx context.Context, account int64, in, name string) error {
-	owner, err := t.store.Account(ctx, account)
-	if err != nil || owner.Disabled {
+	all, err := answers.AllSaved(ctx, t.store)
+	if err != nil {
 		return err
 	}
 
-	queries, err := t.store.TeamQueries(ctx, account, in)
-	for _, q := range queries {
-		if q.Account == account && q.Name == name {
-			return t.compileQuery(ctx, owner, in, q)
+	for _, q := range all {
+		if !q.Owner.Disabled {
+			t.report(fmt.Sprintf("saved query %q would fail", q.Program), t.compileQuery(ctx, q))
 		}
 	}
-	return err
+	return nil
 }
 
 // compileQuery compiles the statements of a saved query with its owner's rights, up to the first
 // that changes the schema. No release runs one whose database is gone.
-func (t *trial) compileQuery(ctx context.Context, owner storage.Account, in string, q storage.TeamQuery) error {
-	user := storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true}
-	session, err := question.Open(ctx, t.store, user, in, question.OfSaved(q), storage.ConsistencyLocal)
+func (t *trial) compileQuery(ctx context.Context, q answers.Saved) error {
+	session, err := q.Open(ctx, t.store, question.OfSaved(q.TeamQuery))
 	if storage.KindOf(err) == storage.KindNotFound {
 		return nil
 	}

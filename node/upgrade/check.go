@@ -19,16 +19,13 @@ import (
 	"trivet/internal/storage/reserve"
 	"trivet/node/backups"
 	"trivet/node/control"
+	"trivet/node/datadir"
 	"trivet/node/integrity"
 )
 
 // check makes this release and the new one restore and verify the same backup, and compares the
-// results. It returns the backup's ID.
+// results. It returns the backup's ID, and leaves the new release's copy in place.
 func (u *Upgrade) check(ctx context.Context, r *Result, disk reserve.Disk) (id string, err error) {
-	if encryption.InEffect(string(u.Dir)) {
-		u.trialKey = encryption.NewMasterKey()
-		defer func() { u.trialKey = nil }()
-	}
 	self, err := os.Executable()
 	if err == nil && u.Backup == "" {
 		err = u.copyState(ctx, disk)
@@ -36,15 +33,22 @@ func (u *Upgrade) check(ctx context.Context, r *Result, disk reserve.Disk) (id s
 	if err != nil {
 		return "", err
 	}
-	before, err := u.open(ctx, self, &id)
+	before, err := u.open(ctx, self, &id, nil, nil)
 	if err != nil {
 		return "", fmt.Errorf("this release cannot open the copy: %w", err)
 	}
-	var flags []string
-	if r.Level >= changesLevel {
-		flags = append(flags, "--changes")
+	if u.CheckOnly {
+		u.planComparison(ctx, r)
 	}
-	after, err := u.open(ctx, u.Binary, &id, flags...)
+
+	var restoreFlags, verifyFlags []string
+	if u.queries != nil { // the copy will be served
+		restoreFlags = []string{"--trial"}
+	}
+	if r.Level >= changesLevel {
+		verifyFlags = []string{"--changes"}
+	}
+	after, err := u.open(ctx, u.Binary, &id, restoreFlags, verifyFlags)
 	if err == nil {
 		r.Changes = after.Changes
 		r.Messages, r.Bytes = after.Messages, after.Octets
@@ -114,29 +118,42 @@ func (u *Upgrade) keysOfCopy() (backup.Keys, error) {
 // newestBackup selects the newest backup without the log after it, which grows between two restores.
 const newestBackup = "9999-12-31"
 
-// open makes a binary restore a backup, which migrates it, and then verify all of it. If *id is
-// empty, it is set to the ID of the newest backup.
-func (u *Upgrade) open(
-	ctx context.Context, binary string, id *string, verifyFlags ...string,
-) (found integrity.Verification, err error) {
-	u.say("%s opens the copy", binary)
-	dir := filepath.Join(u.Work, "trial")
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	var restored struct{ Backup backup.Backup }
+// copy returns the directory of the restored copy. The releases that compare no answers call it "trial", by which
+// [comparisonAdvice] knows them.
+func (u *Upgrade) copy() datadir.Dir { return datadir.Dir(filepath.Join(u.Work, "copy")) }
+
+// restore makes a binary replace the copy with a backup, which migrates it. If *id is empty, it is set to the ID
+// of the newest backup.
+func (u *Upgrade) restore(ctx context.Context, binary string, id *string, flags ...string) error {
+	dir := string(u.copy())
+	if err := os.RemoveAll(dir); err != nil {
+		return err
+	}
+
 	args := []string{"restore", u.Backup, "--at=" + cmp.Or(*id, newestBackup), "--identity=" + u.Identity, "--data", dir}
 	var moved struct{ Messages int64 }
 	if control.NewClient(u.Dir).Ask(ctx, "tier.status", control.Nothing{}, &moved) == nil && moved.Messages > 0 {
 		args = append(args, "--tier=keep")
 	}
-	err = u.ask(ctx, binary, &restored, args...)
-	if err == nil {
-		err = restored.Backup.Incomplete() // an incomplete backup cannot be rolled back to
-	}
-	if err != nil {
-		return found, err
+
+	var restored struct{ Backup backup.Backup }
+	if err := u.ask(ctx, binary, &restored, append(args, flags...)...); err != nil {
+		return err
 	}
 	*id = restored.Backup.ID
-	err = u.ask(ctx, binary, &found, append([]string{"verify", "--data", dir}, verifyFlags...)...)
+	return restored.Backup.Incomplete() // an incomplete backup cannot be rolled back to
+}
+
+// open makes a binary restore the copy, and then verify all of it.
+func (u *Upgrade) open(
+	ctx context.Context, binary string, id *string, restoreFlags, verifyFlags []string,
+) (found integrity.Verification, err error) {
+	u.say("%s opens the copy", binary)
+	if err := u.restore(ctx, binary, id, restoreFlags...); err != nil {
+		return found, err
+	}
+
+	err = u.ask(ctx, binary, &found, append([]string{"verify", "--data", string(u.copy())}, verifyFlags...)...)
 	if len(found.Problems) > 0 {
 		err = errors.New(strings.Join(found.Problems, "; "))
 	}
@@ -162,15 +179,24 @@ func compare(before, after integrity.Verification) (databases int, err error) {
 	return databases, nil
 }
 
+// command prepares a command of a binary. All but version open the copy, and get its key.
+func (u *Upgrade) command(ctx context.Context, binary string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, binary, args...)
+	if u.trialKey != nil && args[0] != "version" {
+		cmd.Args = append(cmd.Args, "--"+encryption.KeyFileSetting+"=/dev/stdin")
+		cmd.Stdin = bytes.NewReader(u.trialKey)
+	}
+
+	cmd.Env = append(cmd.Environ(), "TRIVET_DATA="+string(u.Dir)) // so that a restore respects this node's disk reserve
+	cmd.Env = append(cmd.Env, "NOTIFY_SOCKET=")                   // a copy is not systemd's service
+	cmd.SysProcAttr = endWithParent()
+	return cmd
+}
+
 // ask runs a command of a binary and decodes its JSON output, even if the command fails.
 func (u *Upgrade) ask(ctx context.Context, binary string, into any, args ...string) error {
 	var stderr bytes.Buffer
-	if u.trialKey != nil {
-		args = append(args, "--"+encryption.KeyFileSetting+"=/dev/stdin")
-	}
-	cmd := exec.CommandContext(ctx, binary, append(args, "--json")...)
-	cmd.Stdin = bytes.NewReader(u.trialKey)
-	cmd.Env = append(cmd.Environ(), "TRIVET_DATA="+string(u.Dir)) // so that a restore respects this node's disk reserve
+	cmd := u.command(ctx, binary, append(args, "--json")...)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	malformed := json.Unmarshal(out, into)

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"trivet/internal/feature/encryption"
+	"trivet/internal/node/answers"
 	"trivet/internal/storage/owner"
 	"trivet/node/datadir"
 	"trivet/node/transfer"
@@ -27,8 +29,16 @@ type Upgrade struct {
 	Patience  time.Duration
 	Progress  io.Writer
 
-	trialKey []byte // the master key of the trial restores of an encrypted node, while they run
+	// With CheckOnly, the views and saved queries run under both releases for at most CompareTime.
+	CompareTime time.Duration
+	Old         string // path of the binary in use; empty: it is searched for
+
+	trialKey []byte          // the master key of the trial restores of an encrypted node
+	queries  []answers.Query // to compare
 }
+
+// workPrefix begins the name of the directory with the copies.
+const workPrefix = "upgrade-"
 
 // Release is the version and feature level that a binary reports.
 type Release struct {
@@ -47,6 +57,9 @@ type Result struct {
 	Changes   []string `json:"changes"` // what the release treats differently than earlier ones
 	Upgraded  []string `json:"upgraded"`
 	WayBack   string   `json:"way_back,omitempty"` // file with the rollback instructions
+
+	Compared    int      `json:"compared"`               // views and saved queries; Changes names those that differ
+	NotCompared []string `json:"not_compared,omitempty"` // the others, with the reasons
 }
 
 // Run tests the release and, unless CheckOnly is set, installs it on all nodes. After an
@@ -63,14 +76,10 @@ func (u Upgrade) Run(ctx context.Context) (r Result, err error) {
 			return r, err
 		}
 	}
-	if u.Work, err = os.MkdirTemp(cmp.Or(u.Work, string(u.Dir)), "upgrade-"); err != nil {
+	if u.Work, err = os.MkdirTemp(cmp.Or(u.Work, string(u.Dir)), workPrefix); err != nil {
 		return r, fmt.Errorf("%w; name a directory for the copies with --work", err)
 	}
-	id, disk := "", transfer.Reserve(ctx, u.Dir)
-	err = disk.Guard(ctx, u.Work, func(ctx context.Context) (err error) {
-		id, err = u.check(ctx, &r, disk)
-		return err
-	})
+	id, err := u.try(ctx, &r)
 	if err != nil || u.CheckOnly {
 		return r, errors.Join(err, os.RemoveAll(u.Work))
 	}
@@ -85,11 +94,36 @@ func (u Upgrade) Run(ctx context.Context) (r Result, err error) {
 	for _, change := range r.Changes {
 		u.say("%s", change)
 	}
+	u.say("only --check compares the answers of views and saved queries")
 	u.say("the copy is verified; rollback instructions are in %s", r.WayBack)
 	if r.Upgraded, err = u.roll(ctx, r.Release); err != nil {
 		err = fmt.Errorf("%w; run this again to go on, or see %s", err, r.WayBack)
 	}
 	return r, err
+}
+
+// try tests the release on copies. It returns the ID of the backup that they were made from.
+func (u *Upgrade) try(ctx context.Context, r *Result) (id string, err error) {
+	if encryption.InEffect(string(u.Dir)) {
+		u.trialKey = encryption.NewMasterKey()
+	}
+
+	disk := transfer.Reserve(ctx, u.Dir)
+	err = disk.Guard(ctx, u.Work, func(ctx context.Context) (err error) {
+		id, err = u.check(ctx, r, disk)
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+
+	if u.queries != nil {
+		u.compareAnswers(ctx, r, disk, id)
+	}
+	if ctx.Err() != nil {
+		return "", fmt.Errorf("the check was interrupted: %w", ctx.Err())
+	}
+	return id, os.RemoveAll(string(u.copy()))
 }
 
 // handOver makes the owner of the data directory the owner of the copy kept there. An upgrade does

@@ -192,6 +192,25 @@ func Open(ctx context.Context, dir string, s Source) error {
 	return err
 }
 
+// OpenWithKey is like [Open] for an encrypted directory whose master key from [NewMasterKey] is only in memory.
+func OpenWithKey(dir string, text []byte) error {
+	k, err := loadKeyring(dir)
+	if err != nil {
+		return err
+	}
+	master, err := parseKey(text)
+	if err != nil {
+		return err
+	}
+
+	data, ok := master.Unwrap(k.Wrapped)
+	if !ok {
+		return fmt.Errorf("%s has another master key", dir)
+	}
+	use(k, data)
+	return nil
+}
+
 // InEffect reports whether dir has a data key. It is false for a directory that this user cannot read.
 func InEffect(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, keyringName))
