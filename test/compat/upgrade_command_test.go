@@ -114,11 +114,17 @@ func checkNamesAffectedData(t *testing.T, old string) {
 	n.Command("", "group", "add", "board@"+domain, info)
 	n.Command("", "forward", "add", info, eve)
 
+	status, err := n.Status()
+	if err != nil {
+		t.Fatal(err)
+	}
+	affected := status.Level <= narrowViewsLevel // both meanings changed after 0.4.0
+
 	n.Binary = ""
 	got := string(n.Command("", "upgrade", "--check", n.Program()))
-	for _, want := range []string{"203.0.113.0/24", "the forward of " + info} {
-		if !strings.Contains(got, want) {
-			t.Errorf("got %s, want a line with %q", got, want)
+	for _, text := range []string{"203.0.113.0/24", "the forward of " + info} {
+		if strings.Contains(got, text) != affected {
+			t.Errorf("got %s; want a line with %q: %t", got, text, affected)
 		}
 	}
 }
