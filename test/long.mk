@@ -57,7 +57,7 @@ $(addprefix released-,$(MORE_STAGES)): released-%: build
 upgrades: build ## build each release before the last, and upgrade a cluster from it
 	TRIVET_UPGRADE_FROM=older $(SYSTEM_TEST) -run '^TestUpgrade$$' ./test/compat
 
-meaning: build ## run the last release's scripts, imports, hooks, applications and mail addresses before and after an upgrade
+meaning: build ## run the last release's scripts, views, imports, hooks, applications and mail addresses before and after an upgrade
 	$(LONG) $(DEFERRED_HERE)
 
 test-package: ## install each package for amd64 and arm64 into an empty root, and under systemd; needs root

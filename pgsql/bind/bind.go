@@ -122,8 +122,8 @@ type binder struct {
 	yearless        syntax.Node   // see [binder.ignoreYear]
 	effects         effects
 
-	storedSQL string // of the view that is being bound
-	isPinned  bool   // see [binder.expectStored]
+	definition *definition // set while the source of a view is bound
+	resolver   *resolver   // set if that source is being resolved
 
 	columnUses map[int]*relation // by their tokens, if the statement has snapshots
 

@@ -155,10 +155,7 @@ func Columns(s *schema.Schema, t *schema.Table) []Column {
 // boundColumns is [Columns] without the fallback: it returns the error of a view that cannot be bound.
 func boundColumns(s *schema.Schema, t *schema.Table) (_ []Column, err error) {
 	defer pgsql.Recover(&err)
-	b := newBinder(&syntax.Tree{}, Env{Schema: s})
-	b.stored = true
-	b.defining = true
-	return resultColumns(b.columnsOf(t), false), nil
+	return resultColumns(newInspector(Env{Schema: s}).columnsOf(t), false), nil
 }
 
 // Reads reports whether a view refers to the named table or view, as far as it can be bound.

@@ -214,6 +214,7 @@ func (b *binder) groupKey(key syntax.Node) string {
 	}
 
 	b.checkComparable(key, *c)
+	b.resolveResult(key, c)
 	return c.origin
 }
 

@@ -90,17 +90,19 @@ func (b *binder) joined(s *syntax.Source) []match {
 	}
 
 	b.noteDraw(s, r)
+	b.resolveSource(s, r)
 	scope.relations = append(scope.relations, r)
 	return r.members()
 }
 
-// namedJoin binds (a JOIN b) AS name as a subquery, and returns its columns.
-func (b *binder) namedJoin(s *syntax.Source) []column {
+// namedJoin binds (a JOIN b) AS name as a subquery, and returns the columns for r.
+func (b *binder) namedJoin(s *syntax.Source, r *relation) []column {
 	defer b.leave(b.enter())
 
 	inner := through(s.Nested[0], s.Nested[len(s.Nested)-1].Condition)
 	b.scope.joins = true
-	b.scope.star = b.joins(s.Nested)
+	b.scope.star = b.withoutNewer(b.joins(s.Nested))
+	b.resolveNamedJoin(s, r, inner)
 	tables := b.Text(inner)
 	open := syntax.Span{From: s.From, To: s.From + 1}
 
@@ -132,16 +134,21 @@ func (b *binder) namedJoin(s *syntax.Source) []column {
 // nameColumns gives a table in FROM its name and its columns' names, so that SQLite can tell them
 // apart. table is its text before the alias.
 func (b *binder) nameColumns(s *syntax.Source, r *relation, table syntax.Node) {
-	b.checkAliases(s, r.columns, s.Columns)
-	r.columns = renamed(r.columns, s.Columns)
-
-	list := "*"
 	if r.table != nil && s.Columns == nil {
 		return
 	}
+
+	list := "*"
 	if r.table != nil && r.table.RelKind() != "v" { // it may have dropped columns
-		list = columnList(r.table.Columns)
+		r.columns = b.columnsAsDefined(r)
+		list = syntax.Identifiers(columnNames(r.columns))
 	}
+	if r.table != nil {
+		b.resolveColumnAliases(s, r, columnNames(r.columns))
+	}
+
+	b.checkAliases(s, r.columns, s.Columns)
+	r.columns = renamed(r.columns, s.Columns)
 
 	rows := "SELECT " + list + " FROM " + b.Text(table)
 	if r.name == "" {
@@ -166,19 +173,22 @@ func (b *binder) joinUsing(s *syntax.Source, left, right []match) []match {
 	names := s.Using
 	tests := []string{"true"}
 	merged := &relation{columns: []column{}}
+	var pairs [][2]match
 
+	joinedLeft, joinedRight := b.joinedAsDefined(s, left, right)
 	if s.Natural {
-		names = b.commonNames(left, right)
+		names = b.commonNames(joinedLeft, joinedRight)
 		b.Replace(s.Join, strings.Replace(b.Text(s.Join), b.tree.Tokens[s.Join.From].Text, "", 1))
 	}
 
 	for _, name := range names {
-		x := b.joinColumn(s, left, name)
-		y := b.joinColumn(s, right, name)
+		x := b.joinColumn(s, joinedLeft, name)
+		y := b.joinColumn(s, joinedRight, name)
 		c, test := b.mergeColumns(s, x, y)
 		b.joinDraws(s, test, true)
 		tests = append(tests, test)
 		merged.columns = append(merged.columns, c)
+		pairs = append(pairs, [2]match{x, y})
 		x.merged, y.merged = true, true
 		b.recordColumn(syntax.Span{}, x)
 		b.recordColumn(syntax.Span{}, y)
@@ -191,6 +201,7 @@ func (b *binder) joinUsing(s *syntax.Source, left, right []match) []match {
 		b.Replace(s.Condition, on)
 	}
 
+	b.resolveJoin(s, merged, pairs)
 	b.scope.relations = append(b.scope.relations, merged)
 	return slices.DeleteFunc(slices.Concat(merged.members(), left, right),
 		func(m match) bool { return m.merged })

@@ -25,6 +25,7 @@ type match struct {
 func (b *binder) lookup(n *syntax.Name) (found match, certain bool) {
 	certain = true
 	table := b.qualifier(n.Span, n.Qualifier)
+	newer := b.newerColumns(n)
 	for s := b.scope; s != nil && certain; s = s.outer {
 		named := false
 		b.spend(len(s.relations))
@@ -32,7 +33,7 @@ func (b *binder) lookup(n *syntax.Name) (found match, certain bool) {
 			if n.Qualifier == "" || b.isNamed(r, table) {
 				named = n.Qualifier != ""
 				certain = certain && r.columns != nil
-				found = b.matchInRelation(n, found, match{scope: s, relation: r})
+				found = b.matchInRelation(n, found, match{scope: s, relation: r}, newer)
 			}
 		}
 
@@ -46,12 +47,12 @@ func (b *binder) lookup(n *syntax.Name) (found match, certain bool) {
 // matchInRelation returns the match for a name after a further relation is considered.
 // found is the match so far. A visible column replaces a hidden one, and two visible ones abort as
 // ambiguous. ctid means the rowid.
-func (b *binder) matchInRelation(n *syntax.Name, found, next match) match {
+func (b *binder) matchInRelation(n *syntax.Name, found, next match, ignored []*column) match {
 	columns := next.relation.columns
 	b.spend(len(columns))
 	for i := range columns {
 		switch c := &columns[i]; {
-		case c.name != n.Name, c.merged && n.Qualifier == "", c.hidden && found.column != nil:
+		case c.name != n.Name, c.merged && n.Qualifier == "", c.hidden && found.column != nil, slices.Contains(ignored, c):
 		case found.column != nil && !found.hidden:
 			b.check(n, pgsql.Errorf("42702", "column reference %q is ambiguous", n.Name))
 		default:
@@ -95,6 +96,7 @@ func (b *binder) postgreSQLColumn(n *syntax.Name) value {
 	m.scope.use(n.Span, m.relation, m.column)
 	b.correlate(m.scope)
 	b.recordColumn(n.Span, m)
+	b.resolveColumn(n, m)
 	return value{Type: m.Type, name: m.name, column: true, width: m.width, enum: m.enum, elementEnum: m.elementEnum,
 		numericAffinity: m.numericAffinity, base: m.base, notNull: m.notNull && !m.relation.optional}
 }

@@ -30,7 +30,7 @@ func (b *binder) position(key syntax.Node, columns []column, clause string) *col
 		}
 	case *syntax.Literal:
 		if !b.isPosition(written) { // ROW(1)
-			at = b.listedAt(written, columns)
+			at = b.repeatedAt(written, columns)
 			break
 		}
 
@@ -42,7 +42,7 @@ func (b *binder) position(key syntax.Node, columns []column, clause string) *col
 		}
 		at = n - 1
 	default:
-		at = b.listedAt(key, columns)
+		at = b.repeatedAt(key, columns)
 	}
 
 	if at < 0 || columns == nil {
@@ -51,6 +51,16 @@ func (b *binder) position(key syntax.Node, columns []column, clause string) *col
 
 	b.Replace(key, strconv.Itoa(at+1))
 	return &columns[at]
+}
+
+// repeatedAt is [binder.listedAt] for a key that is then not bound. It gets the references of the result.
+func (b *binder) repeatedAt(key syntax.Node, columns []column) int {
+	at := b.listedAt(key, columns)
+	if at >= 0 {
+		b.recordRepeated(key, columns[at].node)
+		b.resolveRepeated(key, columns[at].node)
+	}
+	return at
 }
 
 // listedAt returns the index of the result column that is spelled like a key, or -1.
@@ -140,6 +150,7 @@ func (b *binder) postgreSQLSortKey(
 ) (value, string) {
 	c := b.position(key, columns, clause)
 	if c == nil {
+		b.scope.sortKey = unparenthesized(key)
 		return b.keyExpression(key)
 	}
 

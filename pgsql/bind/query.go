@@ -262,6 +262,7 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 			c.origin = b.sql(c.value)
 			c.hasAggregate = b.scope.hasAggregateIn(item)
 			b.recordItem(item, c.name)
+			b.resolveItem(item, c.name)
 		}
 
 		b.quoteReserved(item.Alias)

@@ -73,6 +73,24 @@ func (b *binder) recordItem(item *syntax.Item, name string) {
 	}
 }
 
+// recordRepeated gives a key the references of the result that is spelled like it.
+func (b *binder) recordRepeated(key, result syntax.Node) {
+	for _, r := range b.references {
+		isLabel := r.Label != "" && r.Span == result.Extent()
+		if span, isInside := moved(r.Span, result, key); isInside && !isLabel {
+			r.Span = span
+			b.record(r)
+		}
+	}
+}
+
+// moved returns the span within to that corresponds to s within from, and whether s is within from.
+func moved(s syntax.Span, from, to syntax.Node) (syntax.Span, bool) {
+	distance := to.Extent().From - from.Extent().From
+	isInside := !s.Empty() && within(s.From, from) && within(s.To-1, from)
+	return syntax.Span{From: s.From + distance, To: s.To + distance}, isInside
+}
+
 // recordStar records the columns that * or TABLE now stands for in a definition, so that the definition
 // does not grow with its tables.
 func (b *binder) recordStar(n *syntax.Star, members []match) {

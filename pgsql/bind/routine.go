@@ -148,10 +148,16 @@ func (b *binder) routines(n *syntax.Call) []*routine.Routine {
 // choose returns the routine that fits a call best, or nil.
 // It aborts if several fit equally well.
 func (b *binder) choose(c invocation) (best *overload) {
-	tied := false
+	var fitting []*overload
 	for _, r := range b.routines(c.Call) {
-		switch o := b.fit(r, c); {
-		case o == nil:
+		if o := b.fit(r, c); o != nil {
+			fitting = append(fitting, o)
+		}
+	}
+
+	tied := false
+	for _, o := range b.routinesAsDefined(fitting) {
+		switch {
 		case best == nil || o.cost < best.cost:
 			best = o
 			tied = false
@@ -254,6 +260,7 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 	b.noteCall(c.Call, o.Routine)
 	b.noteChoice(c, o)
 	b.expectStored(literal(o.Key()))
+	b.resolveArguments(o)
 	args = append([]string{b.afterSnapshots(literal(o.Key())), literal(described.Omitted), literal(int64(form))}, args...)
 	b.scope.writes = b.scope.writes || effects.Writes && b.scope.inSelectList
 
@@ -279,6 +286,10 @@ func (b *binder) meansRoutine(c invocation) bool {
 	}
 
 	isQualified := c.Name.To-c.Name.From > 1
+	if err == nil && !isQualified && b.isNewerRoutine(o.Routine) {
+		b.definition.differs = true
+		return false
+	}
 	return err != nil || isQualified || builtIn.Level > 0 || o.cost < toPreferred && !b.isHidden(c, o.Routine)
 }
 
@@ -304,6 +315,7 @@ func (b *binder) routineCall(c invocation) (value, bool) {
 	}
 
 	if !b.meansRoutine(c) {
+		b.resolveBuiltIn(c)
 		if c.Names != nil {
 			return b.namedInterval(c), true
 		}
@@ -393,8 +405,9 @@ func (b *binder) routineField(c invocation) value {
 	return field.value
 }
 
-// routineInFrom binds a user's function in FROM. name is its alias.
-func (b *binder) routineInFrom(s *syntax.Source, n *syntax.Call, name string) []column {
+// routineInFrom binds a user's function in FROM. name is its alias. hasRowType says whether the columns
+// are those of a table or a composite type.
+func (b *binder) routineInFrom(s *syntax.Source, n *syntax.Call, name string) (_ []column, hasRowType bool) {
 	c := b.invocation(n)
 	o := b.mustChoose(c, false)
 	sql, table, columns := b.routineRows(c, o, name)
@@ -412,7 +425,7 @@ func (b *binder) routineInFrom(s *syntax.Source, n *syntax.Call, name string) []
 	if o.Returns != routine.Record && !o.Result(b.Schema).IsRow() {
 		columns = append(columns, whole)
 	}
-	return columns
+	return columns, o.Returns != routine.Record && o.Result(b.Schema).IsRow()
 }
 
 // procedure binds CALL, and returns the procedure's outputs.

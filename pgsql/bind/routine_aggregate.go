@@ -71,5 +71,6 @@ func (b *binder) collect(c invocation, o *overload) {
 	b.separateAggregate(c)
 	b.sortAggregate(c)
 	b.expectStored(literal(o.Key()))
+	b.resolveArguments(o)
 	b.Replace(c.Name, "json_group_array")
 }

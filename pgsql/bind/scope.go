@@ -31,7 +31,8 @@ type scope struct {
 	first       int     // the relations before this one cannot be referred to at present
 	star        []match // the columns of *
 	draws       []*draw
-	qualifies   bool // the translation may put a table's name before its columns
+	qualifies   bool        // the translation may put a table's name before its columns
+	sortKey     syntax.Node // the latest key of ORDER BY or DISTINCT ON that is no result
 
 	// These apply to calls with effects.
 	condition       syntax.Node // the WHERE, ON or HAVING that is being bound
@@ -55,6 +56,7 @@ type relation struct {
 	snapshot *snapshot     // set if the statement reads a copy
 
 	hasFixedRows bool // see [binder.hasFixedRows]
+	hasRowType   bool // it is a function whose columns are those of a table or a composite type
 	lastUse      int  // the token of the latest reference to it
 	feedsLateral bool // a later source uses its columns
 }

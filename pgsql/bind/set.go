@@ -209,7 +209,7 @@ func (b *binder) checkSets(n *syntax.Select) {
 func (b *binder) groupedResult(key syntax.Node) *column {
 	s := b.scope
 	key = unparenthesized(key)
-	if name, ok := key.(*syntax.Name); ok && b.isInput(name.Name) {
+	if name, ok := key.(*syntax.Name); ok && b.isInput(name.Name) && b.newerColumns(name) == nil {
 		return nil
 	}
 

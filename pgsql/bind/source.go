@@ -78,7 +78,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 	isCommon, isVolatile := false, false
 	switch n := s.Table.(type) {
 	case nil:
-		r.columns = b.namedJoin(s)
+		r.columns = b.namedJoin(s, r)
 		table = syntax.Span{From: s.From, To: s.Nested[len(s.Nested)-1].Condition.To + 1}
 	case *syntax.Name:
 		r.name = cmp.Or(r.name, n.Name)
@@ -106,7 +106,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 	case *syntax.Call:
 		r.name = cmp.Or(r.name, n.Name.Name)
 		if !b.isMail(n.Name) && b.routines(n) != nil {
-			r.columns = b.routineInFrom(s, n, r.name)
+			r.columns, r.hasRowType = b.routineInFrom(s, n, r.name)
 			return r
 		}
 		if !b.isMail(n.Name) && b.isFunction(n.Name.Name) {

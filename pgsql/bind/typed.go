@@ -194,11 +194,8 @@ func (b exactTyping) coerceOpen(v value, to types.Type) value {
 		b.Replace(v.node, literal(written))
 		return b.converted(value{Type: text.Exact(), node: v.node, name: v.name}, v.Type, pgfunc.Explicit)
 	default:
-		constant, err := v.In(b.Zone).Parse(written)
+		constant, err := v.In(b.zoneOfLiteral(v.node, written, v.Type)).Parse(written)
 		b.check(v.node, err)
-		if v.IsZoned() || v.Element().IsZoned() {
-			constant = b.timeAsStored(written, constant)
-		}
 		name := v.name
 		v = b.replaceByConstant(v.node, constant, v.Type)
 		v.name = name

@@ -174,6 +174,7 @@ func (b *binder) rowOf(v value) (fields []column, absent string) {
 	if r == nil {
 		return fields, ""
 	}
+	b.resolveRow(v.node, r)
 
 	var tests []string
 	for _, c := range r.columns {

@@ -29,8 +29,8 @@ func (b *binder) rowColumns(v value) (columns []column, absent string) {
 
 	for _, item := range v.items {
 		more := []column{{value: item}}
-		if _, starred := item.node.(*syntax.Star); starred {
-			more, _ = b.rowOf(item)
+		if star, starred := item.node.(*syntax.Star); starred {
+			more = b.starInRow(star)
 		}
 		columns = append(columns, more...)
 	}
@@ -39,6 +39,24 @@ func (b *binder) rowColumns(v value) (columns []column, absent string) {
 		columns[i].name = fmt.Sprint("f", i+1)
 	}
 	return columns, ""
+}
+
+// starInRow returns the columns of table.* within ROW(…). Unlike the table's own row, they do not grow in a view.
+func (b *binder) starInRow(n *syntax.Star) (columns []column) {
+	r := b.visibleRelation(n, n.Table)
+	if r == nil || r.columns == nil {
+		return nil
+	}
+
+	members := b.withoutNewer(r.members())
+	b.resolveFields(n, members)
+	for _, m := range members {
+		b.spend(copyWork)
+		c := *m.column
+		c.sql = r.reference(c)
+		columns = append(columns, c)
+	}
+	return columns
 }
 
 // packRow makes one value of a row. That has the type to if it is composite, and otherwise a type

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
@@ -21,6 +20,8 @@ type view struct {
 	keys    []column // the hidden sort keys that follow the columns in sql
 	sql     string   // the translation that replaces its name; empty if the stored SQL serves
 
+	translation string // of its source
+
 	hasEffects, isVolatile, needsFence, oneRow bool
 	isPinned                                   bool // see [binder.expectStored]
 	hasFixedRows                               bool // see [binder.hasFixedRows]
@@ -33,11 +34,14 @@ func KeepsStoredSQL(env Env, t *schema.Table) bool {
 }
 
 // inspectView binds a view outside a statement.
-func inspectView(env Env, t *schema.Table) view {
+func inspectView(env Env, t *schema.Table) view { return newInspector(env).bindView(t, &accesses{}) }
+
+// newInspector returns a binder for views outside a statement.
+func newInspector(env Env) *binder {
 	b := newBinder(&syntax.Tree{}, env)
 	b.stored = true
 	b.defining = true
-	return b.bindView(t, &accesses{})
+	return b
 }
 
 func init() { routine.BindView = typedColumns }
@@ -66,19 +70,30 @@ func (b *binder) viewColumns(t *schema.Table) []column {
 }
 
 func (b *binder) bindView(t *schema.Table, a *accesses) view {
+	return b.bindSource(newDefinition(t), nil, a)
+}
+
+// bindSource binds the source of a view. r may be nil.
+func (b *binder) bindSource(d *definition, r *resolver, a *accesses) view {
+	t := d.view
 	return nested(b, t.Source, func(inner *binder) view {
 		inner.stored = true
-		inner.storedSQL = t.SQL
+		inner.definition = d
+		inner.resolver = r
 		inner.effects.inlined = b.tracksEffects()
 		inner.accesses = a
 		inner.Variable = nil
+		if r != nil {
+			r.tree = inner.tree
+		}
 
 		q := inner.tree.Root.(*syntax.Query)
 		results := inner.query(q, destination{source: true})
 		v := view{hasEffects: inner.plan.HasEffects, isVolatile: inner.isVolatile(q), needsFence: inner.unfenced == q,
-			oneRow: inner.hasOneRow(q), isPinned: inner.isPinned, hasFixedRows: inner.hasFixedRows(q)}
+			oneRow: inner.hasOneRow(q), isPinned: d.isPinned, hasFixedRows: inner.hasFixedRows(q)}
 
 		sql := inner.Text(q)
+		v.translation = sql
 		if v.hasEffects || inner.usesPath || !v.isPinned && (v.isVolatile || !strings.HasSuffix(t.SQL, ") AS "+sql)) {
 			v.sql = asSubquery(sql, results)
 		} else if slices.ContainsFunc(results, isHiddenColumn) {
@@ -159,44 +174,4 @@ func (b *binder) readView(s *syntax.Source, r *relation) {
 	if b.plan.System {
 		b.refuseEffect(s.Table, "in a view that is joined with the system catalogues")
 	}
-}
-
-// expectStored pins the view that is being bound to its stored SQL, unless that has a part of the new
-// translation. The view then has its creator as current_user, or calls another function of the same name.
-func (b *binder) expectStored(sql string) {
-	b.spend(len(b.storedSQL) / 64)
-	b.isPinned = b.isPinned || b.storedSQL != "" && !strings.Contains(b.storedSQL, sql)
-}
-
-// maxZoneOffset limits the distance of any time zone from UTC.
-const maxZoneOffset = 15 * time.Hour
-
-// timeAsStored returns the value that a view's written timestamptz had in the time zone of its creator. parsed is
-// its value in the session's zone.
-func (b *binder) timeAsStored(written string, parsed any) any {
-	if b.storedSQL == "" {
-		return parsed
-	}
-
-	b.spend(len(b.storedSQL))
-	inUTC, _ := timestamptz.Moment(written) // the zero time is near no other
-	var near []string
-	var stored strings.Builder // without the comment that has the source
-	for t := range syntax.Scan(b.storedSQL) {
-		if t.Kind != syntax.String {
-			continue
-		}
-
-		stored.WriteString(t.Text)
-		at, isTime := timestamptz.Moment(t.Value())
-		if isTime && len(t.Value()) >= len(time.DateTime) && at.Sub(inUTC).Abs() < maxZoneOffset {
-			near = append(near, t.Value())
-		}
-	}
-
-	if near = slices.Compact(near); len(near) == 1 {
-		return near[0]
-	}
-	b.isPinned = b.isPinned || !strings.Contains(stored.String(), literal(parsed))
-	return parsed
 }

@@ -146,6 +146,8 @@ func (c routineChange) createRoutine() {
 	if old != nil {
 		c.checkReplacement(old, r)
 		r.Comment = old.Comment
+	} else {
+		pgddl.PrepareForRoutine(c.session(), r.Name)
 	}
 	c.store(old, r)
 	if old != nil && old.Volatility == "IMMUTABLE" && old.Body != r.Body {

@@ -8,6 +8,7 @@ import (
 
 	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/pgddl"
 	"trivet/internal/pgsql/portable"
 	"trivet/internal/pgsql/sqltree"
 	"trivet/pgsql/schema"
@@ -155,4 +156,4 @@ func (p asWritten) Index(t *schema.Table, x schema.Index) (keys []string, defini
 	return keys, x.IndexInfo.String()
 }
 
-func (asWritten) View(t *schema.Table) (string, error) { return t.Source, nil }
+func (p asWritten) View(t *schema.Table) (string, error) { return pgddl.ViewSource(p.schema, t), nil }

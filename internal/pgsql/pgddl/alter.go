@@ -207,6 +207,7 @@ func (t *table) renameColumn(from, to string) {
 	if t.has(to) != nil || namespace.IsReserved(to) {
 		fail("42701", "column %q of relation %q already exists", to, t.visible())
 	}
+	t.resolveViews(to)
 	views := t.m.renamedIn(t.Name, from, to)
 	if t.PartitionOf != "" && len(t.m.readers(t.Name, "")) > 0 {
 		refuse("renaming a column while a view reads the partition "+syntax.QuoteName(t.visible()), "drop that view first")
@@ -240,6 +241,7 @@ func (t *table) renameColumn(from, to string) {
 		}
 	}
 	c.Name = to
+	t.m.suspend(views)
 	t.m.exec("ALTER TABLE " + syntax.QuoteName(t.Name) + " RENAME COLUMN " + syntax.QuoteName(from) +
 		" TO " + syntax.QuoteName(to))
 	t.relabel()

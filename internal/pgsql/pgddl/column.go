@@ -7,6 +7,7 @@ import (
 
 	"trivet/internal/pgsql/altertable"
 	"trivet/internal/pgsql/correction"
+	"trivet/internal/pgsql/viewdef"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -133,6 +134,7 @@ func (t *table) require(c *schema.Column) {
 
 // extend adds a column to a table that exists, and decides what its rows get.
 func (t *table) extend(d *columnDefinition) {
+	t.resolveViews(d.name)
 	c := t.addColumn(d)
 	t.addConstraints(d.constraints)
 	if c.Generated != "" || t.isEmpty() {
@@ -149,6 +151,7 @@ func (t *table) extend(d *columnDefinition) {
 // dropColumn drops a column with the indexes and constraints that use it. Its values stay in the
 // rows, as in PostgreSQL.
 func (t *table) dropColumn(c *schema.Column, cascade bool) {
+	t.resolveViews()
 	dependents := slices.Concat(t.m.viewsOf(t.Name, c.Name), t.foreignKeysTo(func(k *schema.Constraint) bool {
 		return slices.Contains(k.ParentColumns, c.Name)
 	}))
@@ -167,7 +170,7 @@ func (t *table) dropColumn(c *schema.Column, cascade bool) {
 	t.Columns = slices.DeleteFunc(t.Columns, func(other *schema.Column) bool { return other == c })
 	delete(t.values, c.Name)
 	t.m.notes().SetComment(t.Name, c.Name, "")
-	t.later = append(t.later, func() { t.m.dropOwned(c, cascade) }, t.checkViews)
+	t.later = append(t.later, func() { t.m.dropOwned(c, cascade) }, t.checkViews, func() { t.dropFromRows(c) })
 	if t.isEmpty() {
 		for i, other := range t.Columns {
 			other.Position, other.Fallback = i+1, ""
@@ -177,10 +180,19 @@ func (t *table) dropColumn(c *schema.Column, cascade bool) {
 	}
 }
 
-// checkViews aborts if a view no longer fits the table, such as one that joins with USING.
+// dropFromRows translates the views again that had a dropped column as a field of the table's row.
+func (t *table) dropFromRows(c *schema.Column) {
+	for _, view := range t.m.readers(t.Name, "") {
+		if stored := viewdef.Read(view); stored != nil && stored.Reads(t.Table, local(t.Name), c.Name) {
+			t.m.retranslate(view)
+		}
+	}
+}
+
+// checkViews aborts if a view no longer fits the table.
 func (t *table) checkViews() {
 	for _, view := range t.m.readers(t.Name, "") {
-		t.m.bindQuery(view.Source, false, true)
+		t.m.bindView(view)
 	}
 }
 

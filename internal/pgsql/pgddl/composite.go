@@ -51,6 +51,7 @@ func readAttributeChanges(r *reader, name string) statement {
 		if n.Kind != composite.NoteKind {
 			fail("42809", "%q is not a composite type", name)
 		}
+		m.resolveViews(n.Name)
 		m.saveComposite(n.Name, m.withAttributes(m.composite(n.Name).Fields(), added))
 		m.retype(n.Name, func(*table) {})
 	}

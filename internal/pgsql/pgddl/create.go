@@ -122,7 +122,7 @@ func readLike(r *reader) func(*table) []*constraint {
 func (t *table) copyColumns(from *schema.Table, with map[string]bool) {
 	columns := from.Columns
 	if from.Kind == "view" {
-		columns = t.m.bindQuery(from.Source, false, true).columns
+		columns = t.m.bindView(from).columns
 	}
 	for _, old := range columns {
 		c := t.appendColumn(old.Name)

@@ -95,12 +95,16 @@ func (m *migration) outdatedIn(stored *schema.Table) (all []Renewal, err error) 
 // outdatedView aborts if a new view with this source would be refused. Queries get a view's corrections unless it
 // is pinned, but a change of the view reads its stored SQL.
 func (m *migration) outdatedView(t *schema.Table) []Renewal {
-	m.bindQuery(t.Source, true, true)
-	if t.Kind != "view" || sameTranslation(t.SQL, m.viewSQL(t.Name, t.Source)) ||
-		routine.Triggers(t) == nil && !bind.KeepsStoredSQL(m.Env(), t) {
+	r := m.resolved(t)
+	if r.Doubt != "" {
+		return []Renewal{{Object: describe(t), Reason: r.Doubt}}
+	}
+
+	m.bindQuery(r.Source, true, true)
+	if t.Kind != "view" || isCurrent(t, r) || routine.Triggers(t) == nil && !bind.KeepsStoredSQL(m.Env(), t) {
 		return nil
 	}
-	return []Renewal{{Object: describe(t), SQL: "CREATE OR REPLACE VIEW " + namespace.SQL(t.Name) + " AS " + t.Source}}
+	return []Renewal{{Object: describe(t), SQL: "CREATE OR REPLACE VIEW " + namespace.SQL(t.Name) + " AS " + asDefined(t, r)}}
 }
 
 func (t *table) outdatedChecks() (all []Renewal) {

@@ -257,8 +257,8 @@ func (m *migration) translateViews(tables ...string) {
 	for _, name := range tables {
 		const mayRead = `type = 'view' AND instr(sql, '"Source"') AND instr(lower(sql), lower(?))`
 		for _, o := range pgsql.Must(m.schema().Objects(mayRead, needle(name))) {
-			if source := m.stored(o.Name).Source; source != "" && !m.dropping[o.Name] {
-				m.redefine(schema.Edit{Name: o.Name, Table: o.Name, SQL: m.viewSQL(o.Name, source)})
+			if view := m.stored(o.Name); view.Source != "" && !m.dropping[o.Name] {
+				m.retranslate(view)
 			}
 		}
 	}

@@ -23,12 +23,14 @@ func (m *migration) renameRelation(t *schema.Table, to string) {
 		refuseShadowedAction(name, c)
 	}
 
+	m.resolveViews(t.Name)
 	views := map[string]string{}
 	if prefixOf(name) == prefixOf(t.Name) {
 		views = m.renamedIn(t.Name, "", schema.Visible(name))
 	}
 	if t.Kind == "table" {
 		m.edit(t).unqualifyColumns()
+		m.suspend(views)
 		m.exec("ALTER TABLE " + syntax.QuoteName(t.Name) + " RENAME TO " + syntax.QuoteName(name))
 		m.edit(m.stored(name)).relabel()
 		m.followRename(t, name)
@@ -97,6 +99,8 @@ func (m *migration) moveType(n schema.Note, space string) {
 // one, their callers follow. It fails through [pgsql.Abort].
 func RenameRoutines(s Session, routines []*routine.Routine, to string) {
 	m, from := &migration{Session: s}, routines[0].Name
+	m.resolveViews(from)
+	m.prepareForRoutine(to)
 	for _, old := range routines {
 		renamed := *old
 		renamed.Name = to

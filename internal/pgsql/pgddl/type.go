@@ -262,7 +262,7 @@ func (m *migration) retype(name string, change func(*table)) {
 	}
 	for _, view := range m.mentioning("Source") { // a view may have the type without naming it
 		if view.RelKind() == "v" && view.Source != "" {
-			m.redefine(schema.Edit{Name: view.Name, Table: view.Name, SQL: m.viewSQL(view.Name, view.Source)})
+			m.retranslate(view)
 		}
 	}
 }
@@ -296,6 +296,7 @@ func (m *migration) renameLabel(enum schema.Note, from, to string) {
 func (m *migration) renameType(n schema.Note, to string) {
 	from := n.Name
 	to = m.claimType(to)
+	m.resolveViews(from)
 	m.notes().Forget(n)
 	n.Name = to
 	if n.Kind == composite.NoteKind {

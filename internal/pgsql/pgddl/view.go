@@ -8,6 +8,7 @@ import (
 	"trivet/internal/pgsql/altertable"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/routine"
+	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
@@ -34,7 +35,7 @@ func readView(r *reader, c creation) statement {
 	}
 }
 
-// viewSource returns the query to store for a view: it has the names of the columns, and no *.
+// viewSource returns the query to store for a view: it has the names of the columns, and is resolved.
 func (m *migration) viewSource(query string, names []string) string {
 	b := m.bindQuery(query, true, true)
 	if len(names) > len(b.columns) {
@@ -50,22 +51,30 @@ func (m *migration) viewSource(query string, names []string) string {
 	if !slices.EqualFunc(names, b.columns[:len(names)], func(name string, c *schema.Column) bool { return c.Name == name }) {
 		b = m.bindQuery("SELECT * FROM ("+query+") v("+syntax.Identifiers(names)+")", true, true)
 	}
-	return b.frozen()
+
+	resolved := bind.ResolveView(m.viewEnv(), &schema.Table{Info: schema.Info{Source: b.frozen()}})
+	if resolved.Doubt != "" {
+		m.Notice(warning, "a later column may change this view: "+resolved.Doubt)
+	}
+	return resolved.Source
 }
 
 func (m *migration) viewSQL(name, source string) string {
 	b := m.bindQuery(source, false, true)
 	t := m.newTable(name)
-	var names []string
 	for _, c := range b.columns {
-		names = append(names, t.appendColumn(c.Name).Name)
+		t.appendColumn(c.Name)
 	}
+	return createView(name, source, t.Columns, b.sql)
+}
+
+func createView(name, source string, columns []*schema.Column, translation string) string {
 	return "CREATE VIEW " + syntax.Identifier(name) + " " + schema.Info{Source: source}.Comment() +
-		" (" + syntax.Identifiers(names) + ") AS " + b.sql
+		" (" + syntax.Identifiers(columnNames(columns)) + ") AS " + translation
 }
 
 func (m *migration) replaceView(old *schema.Table, source string) {
-	before, after := m.bindQuery(old.Source, false, true).columns, m.bindQuery(source, false, true)
+	before, after := m.bindView(old).columns, m.bindQuery(source, false, true)
 	if len(after.columns) < len(before) {
 		fail("42P16", "cannot drop columns from view")
 	}
@@ -77,6 +86,7 @@ func (m *migration) replaceView(old *schema.Table, source string) {
 		}
 	}
 
+	m.resolveViews(old.Name, columnNames(after.columns[len(before):])...)
 	known := routine.Typed(m.schema(), old).Columns
 	m.redefine(schema.Edit{Name: old.Name, Table: old.Name, SQL: m.viewSQL(old.Name, source)})
 	if m.hasLostTypes(old.Name, known) {
@@ -116,7 +126,7 @@ func withCasts(source string, columns []*schema.Column) string {
 func (m *migration) readers(relation, column string) []*schema.Table {
 	return slices.DeleteFunc(m.mentioningRelation(relation, `Source":`), func(t *schema.Table) bool {
 		return t.Source == "" || t.Name == relation || m.dropping[t.Name] ||
-			!m.bindQuery(t.Source, false, true).uses(relation, column)
+			!m.bindView(t).uses(relation, column)
 	})
 }
 
@@ -131,9 +141,25 @@ func (m *migration) viewsOf(relation, column string) (dependents []dependent) {
 func (m *migration) renamedIn(relation, column, to string) map[string]string {
 	sources := map[string]string{}
 	for _, view := range m.readers(relation, column) {
-		sources[view.Name] = m.bindQuery(view.Source, false, true).renamed(relation, column, to)
+		sources[view.Name] = m.bindView(view).renamed(relation, column, to)
 	}
 	return sources
+}
+
+// suspend empties the stored SQL of views until [migration.replaceSources] translates them again. SQLite's
+// renaming misses the names within the arguments of a function in FROM, and then fails.
+func (m *migration) suspend(views map[string]string) {
+	var edits []schema.Edit
+	for _, name := range slices.Sorted(maps.Keys(views)) {
+		if t := m.stored(name); t.Kind == "view" {
+			nothing := "SELECT NULL" + strings.Repeat(", NULL", len(t.Columns)-1)
+			edits = append(edits, schema.Edit{Name: name, Table: name, SQL: createView(name, t.Source, t.Columns, nothing)})
+		}
+	}
+
+	if edits != nil {
+		m.redefine(edits...)
+	}
 }
 
 // replaceSources gives views other sources with the same result. All are stored before any is
@@ -141,21 +167,24 @@ func (m *migration) renamedIn(relation, column, to string) map[string]string {
 func (m *migration) replaceSources(sources map[string]string) {
 	names := slices.Sorted(maps.Keys(sources))
 	for _, name := range names {
-		t := m.schema().Describe(m.stored(name).Object)
-		before := t.Info.Comment()
-		t.Source = sources[name]
-		if t.Kind == "view" {
-			t.SQL = strings.Replace(t.SQL, before, t.Info.Comment(), 1)
-		} else {
-			t.SQL = t.Create()
-		}
-		m.redefine(schema.Edit{Name: name, Table: name, SQL: t.SQL})
+		m.redefine(schema.Edit{Name: name, Table: name, SQL: m.withSource(m.stored(name), sources[name])})
 	}
 	for _, name := range names {
 		if m.stored(name).Kind == "view" {
 			m.redefine(schema.Edit{Name: name, Table: name, SQL: m.viewSQL(name, sources[name])})
 		}
 	}
+}
+
+// withSource returns the SQL of a view or a materialized view in which only the source is replaced.
+func (m *migration) withSource(view *schema.Table, source string) string {
+	t := m.schema().Describe(view.Object)
+	before := t.Info.Comment()
+	t.Source = source
+	if t.Kind == "view" {
+		return strings.Replace(t.SQL, before, t.Info.Comment(), 1)
+	}
+	return t.Create()
 }
 
 func readRefresh(r *reader) statement {
@@ -178,6 +207,7 @@ func readRefresh(r *reader) statement {
 		}) {
 			fail("55000", "cannot refresh materialized view %q concurrently: it has no unique index", name)
 		}
+		m.warnOfDoubt(t.old, m.resolved(t.old))
 		t.Unpopulated = empty
 		m.empty(t.render())
 		if !empty {

@@ -1,0 +1,59 @@
+package pgsql_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/sqlscript"
+	"trivet/pgsql"
+)
+
+// TestRecordedQueriesAsViews defines a view for each query of some scripts. Its source must be resolved without
+// a warning, and give the query's rows.
+func TestRecordedQueriesAsViews(t *testing.T) {
+	need.FullRun(t)
+	for _, name := range strings.Fields(`composites composites-in-use frames functions grouped-sets more-queries
+		nestings schemas-equal-names spelling structure user-aggregates values-in-use`) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			compareWithViews(t, "testdata/postgresql/"+name+".txt")
+		})
+	}
+}
+
+func compareWithViews(t *testing.T, path string) {
+	config := pgsql.Must(pgconn.ParseConfig(startTrivetIn(t, "postgresql")))
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
+		if strings.Contains(n.Message, "cannot be fixed") {
+			t.Errorf("got the warning %q", n.Message)
+		}
+	}
+	conn := pgsql.Must(pgconn.ConnectConfig(t.Context(), config))
+	defer conn.Close(t.Context())
+
+	compared := 0
+	for _, s := range sqlscript.Read(path) {
+		want := s.Run(conn)
+		isQuery := want.Outcome == "" && want.Columns != nil && s.Params == nil && conn.TxStatus() == 'I'
+		if !isQuery || !s.Run(conn).Equal(want) {
+			continue
+		}
+
+		// A view cannot have two columns of one name, or read the catalogues.
+		if conn.Exec(t.Context(), "BEGIN; CREATE VIEW resolved AS "+s.SQL).Close() == nil {
+			compared++
+			if got := (&sqlscript.Statement{SQL: "TABLE resolved"}).Run(conn); fmt.Sprint(got.Rows) != fmt.Sprint(want.Rows) {
+				t.Errorf("%s:%d: %sgot\n%swant\n%s", path, s.Line, s.SQL, got, want)
+			}
+		}
+		ask(t, conn, "ROLLBACK")
+	}
+
+	if compared == 0 {
+		t.Error("no query became a view")
+	}
+}
