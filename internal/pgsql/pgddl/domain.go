@@ -14,8 +14,9 @@ const maxLineage = 32
 
 func readDomain(r *reader, name string) statement {
 	r.Accept("AS")
-	definition := &columnDefinition{name: "value"}
-	readColumnType(r, definition)
+	definition := &columnDefinition{name: name, typeName: r.typeName(clauseWords...)}
+	r.seeColumn("value", definition.typeName)
+	readColumnClauses(r, definition)
 	if definition.Generated+definition.Identity != "" {
 		fail("42601", "a domain cannot be generated")
 	}
