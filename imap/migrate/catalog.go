@@ -78,11 +78,12 @@ const (
 	unpack         = "unpack it first"
 )
 
-func formatError(name string) error {
+// withAdvice adds the advice for a file's extension to the error about its format.
+func withAdvice(err error, name string) error {
 	if advice, known := formatAdvice[strings.ToLower(filepath.Ext(name))]; known {
-		return fmt.Errorf("%w; %s", errFormat, advice)
+		return fmt.Errorf("%w; %s", err, advice)
 	}
-	return errFormat
+	return err
 }
 
 // fail records a file or folder that cannot be read, so that the others are still imported.
@@ -184,7 +185,7 @@ func (c *catalog) file(path string, mh sequences) error {
 		return c.add(c.placeOfFolder(filepath.Dir(path)),
 			Message{file: c.relative(path), err: errors.New("the file does not begin with a mail header")})
 	case hasMailExtension(name) || isMailbox(path):
-		return c.fail(path, formatError(name))
+		return c.fail(path, withAdvice(errFormat, name))
 	case len(head) > 0:
 		c.omitted.Files++
 		if len(c.omitted.Names) < maxListed {

@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -267,6 +268,17 @@ func TestBadFilesStopNothing(t *testing.T) {
 	src, err := file.Open(t.Context(), t.TempDir(), 1<<20)
 	must(t, err)
 	says(t, v.newAccount(t).run(src, Options{}, 1, 0, 1).Skipped, `"a": the ZIP entry is damaged`)
+}
+
+func TestFileOfAnotherFormatGetsAdvice(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{"Outlook.PST": "readpst", "Old.mbox.gz": "unpack it", "notes.txt": "Maildir)"} {
+		file := Mbox{Root: filepath.Join(writeFiles(t, map[string]string{name: "\x00\x01"}), name)}
+		_, err := file.Open(t.Context(), t.TempDir(), 1<<20)
+		if !errors.Is(err, ErrNoMail) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want ErrNoMail with %q", name, err, want)
+		}
+	}
 }
 
 func TestBadMessagesOfServerStopNothing(t *testing.T) {

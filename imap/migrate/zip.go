@@ -101,7 +101,7 @@ func unzip(ctx context.Context, path, dir string, room int64) (damaged []string,
 	case errors.Is(err, ErrNoRoom), err == nil && !fitsInto(archive, room):
 		return nil, ErrNoRoom
 	case err != nil:
-		return nil, ErrNoMail
+		return nil, withAdvice(ErrNoMail, path)
 	}
 	metered.left = 2*size + maxZIPDirectory // bounds the work on overlapping entries, which are read repeatedly
 	for _, entry := range archive.File {
