@@ -10,16 +10,20 @@ import (
 
 // This file resolves the FROM of a view's source.
 
-// resolveSource writes the alias of an item of FROM, if that gets another one.
+// resolveSource writes the alias of an item of FROM, if that gets another one. A user's function always gets
+// one, since it may be renamed.
 func (b *binder) resolveSource(s *syntax.Source, of *relation) {
 	r := b.resolver
 	if r == nil {
 		return
 	}
 
+	call, isCall := s.Table.(*syntax.Call)
+	isRoutine := isCall && s.Columns == nil && b.routines(call) != nil
+
 	alias := func() string {
-		_, isCall := s.Table.(*syntax.Call)
-		if name := namespace.Bare(of.name); isCall && s.Columns == nil && of.columns[0].name == name {
+		name := namespace.Bare(of.name)
+		if r.aliases[of] != "" && isCall && s.Columns == nil && of.columns[0].name == name {
 			return r.nameOf(of) + "(" + syntax.Identifier(name) + ")" // the alias has named the column too
 		}
 		return r.nameOf(of)
@@ -28,7 +32,7 @@ func (b *binder) resolveSource(s *syntax.Source, of *relation) {
 	switch {
 	case s.Alias == nil:
 		b.rewriteSource(s, aliasAfter, func(text string) string {
-			if r.aliases[of] == "" {
+			if r.aliases[of] == "" && !isRoutine {
 				return text
 			}
 			return text + " " + alias()
