@@ -57,3 +57,25 @@ func compareWithViews(t *testing.T, path string) {
 		t.Error("no query became a view")
 	}
 }
+
+// TestResolvedSourcesSuitPostgreSQL has views whose expressions PostgreSQL compares, when it loads a dump.
+func TestResolvedSourcesSuitPostgreSQL(t *testing.T) {
+	t.Parallel()
+	conn := pgsql.Must(pgconn.Connect(t.Context(), startTrivetIn(t, "postgresql")))
+	defer conn.Close(t.Context())
+	ask(t, conn, `CREATE TABLE a (id int PRIMARY KEY, n int); CREATE TABLE b (id bigint); CREATE TABLE c (id bigint);
+		CREATE FUNCTION plus(numeric, numeric) RETURNS numeric LANGUAGE sql AS 'SELECT $1 + $2';
+		CREATE AGGREGATE added(numeric) (sfunc = plus, stype = numeric)`)
+
+	for query, want := range map[string]string{
+		"SELECT (SELECT id + 1) FROM a JOIN b USING (id) GROUP BY id":       "GROUP BY a.id;",
+		"SELECT id, n FROM a JOIN b USING (id) NATURAL JOIN c GROUP BY 1":   "GROUP BY a.id;",
+		"SELECT GROUPING(id) FROM a JOIN b USING (id) GROUP BY ROLLUP (id)": "ROLLUP (a.id::int8)",
+		"SELECT added(DISTINCT n ORDER BY n) FROM a":                        "CAST(n AS numeric) ORDER BY CAST(n AS numeric)",
+	} {
+		ask(t, conn, "DROP VIEW IF EXISTS v; CREATE VIEW v AS "+query)
+		if got := ask(t, conn, "SELECT pg_get_viewdef('v')"); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want it with %s", query, got, want)
+		}
+	}
+}

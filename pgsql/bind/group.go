@@ -200,6 +200,7 @@ func (b *binder) groupKey(key syntax.Node) string {
 		if m, certain := b.lookup(name); m.scope == b.scope || !certain {
 			v := b.expr(key)
 			b.checkComparable(key, column{value: v})
+			b.resolveMergedKey(key, key)
 			return b.sql(v)
 		}
 	}
@@ -215,6 +216,7 @@ func (b *binder) groupKey(key syntax.Node) string {
 
 	b.checkComparable(key, *c)
 	b.resolveResult(key, c)
+	b.resolveMergedKey(key, c.node)
 	return c.origin
 }
 

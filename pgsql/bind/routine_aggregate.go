@@ -72,5 +72,6 @@ func (b *binder) collect(c invocation, o *overload) {
 	b.sortAggregate(c)
 	b.expectStored(literal(o.Key()))
 	b.resolveArguments(o)
+	b.resolveDistinctOrder(c)
 	b.Replace(c.Name, "json_group_array")
 }

@@ -345,6 +345,20 @@ func (b *binder) resolveArgument(v value, to routine.Type, typeName string) {
 	b.rewriteSource(v.node, castAround, func(text string) string { return "CAST(" + text + " AS " + typeName + ")" })
 }
 
+// resolveDistinctOrder gives the sort key of an aggregate with DISTINCT the cast of its argument, since PostgreSQL
+// requires them to be equal.
+func (b *binder) resolveDistinctOrder(c invocation) {
+	if b.resolver == nil || !c.Distinct {
+		return
+	}
+
+	for _, key := range c.Order {
+		if b.listedAt(key.X, []column{{value: value{node: c.Args[0]}}}) == 0 {
+			b.resolveRepeated(key.X, c.Args[0])
+		}
+	}
+}
+
 // resolveBuiltIn names the schema of a built-in function if a user's function has its name, or is about to.
 func (b *binder) resolveBuiltIn(c invocation) {
 	if b.resolver == nil || c.Name.To-c.Name.From != 1 || b.tree.Tokens[c.Name.From].Folded() != c.name {

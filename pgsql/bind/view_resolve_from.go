@@ -108,6 +108,17 @@ type mergedColumn struct {
 
 const coalesce = "COALESCE("
 
+// isFull reports whether the column has values of both sides.
+func (c mergedColumn) isFull() bool { return c.join.Left && c.join.Right }
+
+// side returns the column whose values it has otherwise.
+func (c mergedColumn) side() match {
+	if c.join.Right {
+		return c.right
+	}
+	return c.left
+}
+
 // qualifiedMerged is [binder.qualified] for such a column, whose tables are in a scope.
 func (b *binder) qualifiedMerged(c mergedColumn, in *scope) func() string {
 	if b.definition.doubtful[c.join.Span] {
@@ -115,21 +126,43 @@ func (b *binder) qualifiedMerged(c mergedColumn, in *scope) func() string {
 	}
 
 	c.left.scope, c.right.scope = in, in
-	left, right := b.qualified(c.left), b.qualified(c.right)
-
-	side, text := c.left, left
-	if c.join.Right {
-		side, text = c.right, right
-	}
+	left, right, side := b.qualified(c.left), b.qualified(c.right), b.qualified(c.side())
 
 	return func() string {
 		switch {
-		case c.join.Left && c.join.Right:
+		case c.isFull():
 			return coalesce + left() + ", " + right() + ")"
-		case side.OID != c.OID:
-			return text() + "::" + c.Info().Name
+		case c.side().OID != c.OID:
+			return side() + "::" + c.Info().Name
 		}
-		return text()
+		return side()
+	}
+}
+
+// resolveMergedKey writes a key of GROUP BY without the cast of [binder.qualifiedMerged], if that only widens an
+// integer. PostgreSQL lets subqueries and primary keys rely on grouped columns, but not on grouped casts. x is the
+// expression that the key stands for.
+func (b *binder) resolveMergedKey(key, x syntax.Node) {
+	name, isName := unparenthesized(x).(*syntax.Name)
+	if b.resolver == nil || !isName || b.scope.selection.Sets != nil { // GROUPING must repeat its key
+		return
+	}
+
+	m, _ := b.lookup(name)
+	origin := m
+	for {
+		c, isMerged := b.resolver.merged[origin.column]
+		if !isMerged || c.isFull() || b.definition.doubtful[c.join.Span] {
+			break
+		}
+		origin = c.side()
+	}
+
+	isCast := origin.column != m.column && origin.OID != m.OID
+	if isCast && origin.IsInteger() && (m.IsInteger() || m.Is(types.Numeric)) {
+		origin.scope = m.scope
+		text := b.qualified(origin)
+		b.rewriteSource(unparenthesized(key), ownText, func(string) string { return text() })
 	}
 }
 
