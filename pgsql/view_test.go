@@ -79,3 +79,20 @@ func TestResolvedSourcesSuitPostgreSQL(t *testing.T) {
 		}
 	}
 }
+
+func TestMigrationWarnsOnceOfView(t *testing.T) {
+	t.Parallel()
+	var warnings []string
+	config := pgsql.Must(pgconn.ParseConfig(startTrivetIn(t, "postgresql")))
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { warnings = append(warnings, n.Message) }
+	conn := pgsql.Must(pgconn.ConnectConfig(t.Context(), config))
+	defer conn.Close(t.Context())
+
+	ask(t, conn, `CREATE TABLE a (id int); CREATE TABLE b (id int);
+		CREATE VIEW unresolved AS SELECT (SELECT id) FROM a FULL JOIN b USING (id) GROUP BY id`)
+	warnings = nil
+	ask(t, conn, "ALTER TABLE a ADD x int, ADD y int")
+	if len(warnings) != 1 {
+		t.Errorf("got %q, want one warning", warnings)
+	}
+}

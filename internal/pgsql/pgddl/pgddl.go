@@ -50,6 +50,7 @@ type migration struct {
 	dropping map[string]bool // the relations that the statement drops
 	only     bool            // the statement has ONLY, so partitions do not inherit its change
 	counters uint64          // the number of counters that it has made
+	doubted  []string        // the views that it has warned of
 }
 
 // Run executes one statement.

@@ -57,7 +57,8 @@ func (m *migration) retranslate(view *schema.Table) {
 }
 
 func (m *migration) warnOfDoubt(view *schema.Table, r viewdef.Resolution) {
-	if r.Doubt != "" {
+	if r.Doubt != "" && !slices.Contains(m.doubted, view.Name) {
+		m.doubted = append(m.doubted, view.Name)
 		m.Notice(warning, describe(view)+" may have changed its meaning: "+r.Doubt)
 	}
 }
