@@ -7,6 +7,7 @@ import (
 
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/portable"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 )
@@ -118,6 +119,7 @@ func yesNo(yes bool) string {
 
 // addTable adds a table or a view. parent is nil unless it is a partition.
 func (c *catalog) addTable(t, parent *schema.Table) {
+	t = routine.WithColumns(c.schema, t)
 	view, kind, tableType := t.Kind == "view" || c.allViews, t.RelKind(), "BASE TABLE"
 	if view {
 		kind, tableType = "v", "VIEW"

@@ -29,6 +29,7 @@ func TestUpgradeKeepsViews(t *testing.T) {
 	t.Parallel()
 	old := earlierBinary(t, unresolvedViews)
 	t.Run("beside PostgreSQL", func(t *testing.T) { compareViews(t, old, postgres.Start(t), 0) })
+	t.Run("dropped field", func(t *testing.T) { viewWithDroppedFieldIsUsable(t, old) })
 	t.Run("doctor", func(t *testing.T) { doctorNamesUnrecordedViews(t, old) })
 }
 
@@ -214,7 +215,7 @@ func (v *viewTrial) restored(database string) *pgconn.PgConn {
 
 // viewFindings returns the lines of doctor that concern definitions.
 func viewFindings(n *harness.Node) (lines []string) {
-	out, _ := n.Exec(n.T.Context(), "doctor", "--data", n.Data).CombinedOutput() // other checks fail without a DNS
+	out, _ := n.Exec(n.T.Context(), "doctor", "--offline", "--data", n.Data).CombinedOutput() // other checks may fail
 	if !strings.Contains(string(out), "database") {
 		n.T.Fatalf("doctor says nothing about databases: %s", out)
 	}
@@ -261,4 +262,26 @@ func doctorNamesUnrecordedViews(t *testing.T, old string) {
 
 	mustRun(t, conn, "CREATE OR REPLACE VIEW translated AS SELECT (SELECT sum(total - discount) FROM invoice) AS n FROM customer")
 	wantLines(t, viewFindings(n), slices.Delete(want, 3, 4)...)
+}
+
+// viewWithDroppedFieldIsUsable has a view whose stored SQL still reads a dropped column, so that SQLite knows
+// none of its columns.
+func viewWithDroppedFieldIsUsable(t *testing.T, old string) {
+	n := startSQLNode(t, old)
+	mustRun(t, createAndConnect(n, "shop"), `CREATE TABLE item (a int, b int); INSERT INTO item VALUES (1, 2);
+		CREATE VIEW document AS SELECT a, to_jsonb(item) AS fields FROM item; ALTER TABLE item DROP b`)
+	upgradeInPlace(n)
+
+	conn := connectTo(n, "shop")
+	const columns = "information_schema.columns WHERE table_name = 'document' AND data_type = 'jsonb'"
+	if got := rowsOfView(conn, columns); len(got.Rows) != 1 {
+		t.Fatalf("got %s, want the column fields", got)
+	}
+	wantLines(t, viewFindings(n), "view document ")
+
+	mustRun(t, conn, "ALTER TABLE item RENAME a TO id")
+	if got, want := fmt.Sprint(rowsOfView(conn, "document").Rows), `[[1 {"id": 1}]]`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	wantLines(t, viewFindings(n))
 }

@@ -93,7 +93,8 @@ func (m *migration) outdatedIn(stored *schema.Table) (all []Renewal, err error) 
 }
 
 // outdatedView aborts if a new view with this source would be refused. Queries get a view's corrections unless it
-// is pinned, but a change of the view reads its stored SQL.
+// is pinned, but a change of the view reads its stored SQL. So does every renaming, which fails if that SQL has lost
+// its columns.
 func (m *migration) outdatedView(t *schema.Table) []Renewal {
 	r := m.resolved(t)
 	if r.Doubt != "" {
@@ -101,7 +102,8 @@ func (m *migration) outdatedView(t *schema.Table) []Renewal {
 	}
 
 	m.bindQuery(r.Source, true, true)
-	if t.Kind != "view" || isCurrent(t, r) || routine.Triggers(t) == nil && !bind.KeepsStoredSQL(m.Env(), t) {
+	if t.Kind != "view" || isCurrent(t, r) ||
+		t.Columns != nil && routine.Triggers(t) == nil && !bind.KeepsStoredSQL(m.Env(), t) {
 		return nil
 	}
 	return []Renewal{{Object: describe(t), SQL: "CREATE OR REPLACE VIEW " + namespace.SQL(t.Name) + " AS " + asDefined(t, r)}}

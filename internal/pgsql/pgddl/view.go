@@ -151,7 +151,7 @@ func (m *migration) renamedIn(relation, column, to string) map[string]string {
 func (m *migration) suspend(views map[string]string) {
 	var edits []schema.Edit
 	for _, name := range slices.Sorted(maps.Keys(views)) {
-		if t := m.stored(name); t.Kind == "view" {
+		if t := routine.WithColumns(m.schema(), m.stored(name)); t.Kind == "view" {
 			nothing := "SELECT NULL" + strings.Repeat(", NULL", len(t.Columns)-1)
 			edits = append(edits, schema.Edit{Name: name, Table: name, SQL: createView(name, t.Source, t.Columns, nothing)})
 		}

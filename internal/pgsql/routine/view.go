@@ -30,6 +30,15 @@ func Typed(s *schema.Schema, t *schema.Table) *schema.Table {
 	return set.views[t]
 }
 
+// WithColumns is [Typed] for a view whose columns SQLite does not know: releases up to 0.5.0 could leave a dropped
+// column in its stored SQL. Other relations are unchanged.
+func WithColumns(s *schema.Schema, t *schema.Table) *schema.Table {
+	if t.Columns != nil {
+		return t
+	}
+	return Typed(s, t)
+}
+
 // bindOnce implements [Typed]. A view may call a function that takes or returns its own rows, also through other
 // views. That inner use gets the stored types, so only the outermost result is kept for later statements.
 func (s *Set) bindOnce(in *schema.Schema, t *schema.Table) *schema.Table {
