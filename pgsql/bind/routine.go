@@ -260,7 +260,7 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 	b.noteCall(c.Call, o.Routine)
 	b.noteChoice(c, o)
 	b.expectStored(literal(o.Key()))
-	b.resolveArguments(o)
+	b.resolveCall(c, o)
 	args = append([]string{b.afterSnapshots(literal(o.Key())), literal(described.Omitted), literal(int64(form))}, args...)
 	b.scope.writes = b.scope.writes || effects.Writes && b.scope.inSelectList
 

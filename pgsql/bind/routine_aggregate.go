@@ -71,7 +71,7 @@ func (b *binder) collect(c invocation, o *overload) {
 	b.separateAggregate(c)
 	b.sortAggregate(c)
 	b.expectStored(literal(o.Key()))
-	b.resolveArguments(o)
+	b.resolveCall(c, o)
 	b.resolveDistinctOrder(c)
 	b.Replace(c.Name, "json_group_array")
 }

@@ -67,7 +67,7 @@ type resolver struct {
 	aliases map[*relation]string // of those that need another name
 	used    map[*column]bool
 	merged  map[*column]mergedColumn
-	unnamed []int // the tokens whose edits have changed the implicit name of an expression
+	unnamed []int // the tokens whose edits or renaming may change the implicit name of an expression
 }
 
 // edit returns the new text of a node. It runs after all has been bound, and gets the text with the edits
@@ -308,13 +308,14 @@ func (b *binder) resolveTime(n syntax.Node, t types.Type, value string) {
 	}
 }
 
-// resolveArguments casts the arguments of a call that lack the types of their parameters, so that no later
-// routine fits better.
-func (b *binder) resolveArguments(o *overload) {
+// resolveCall casts the arguments of a call that lack the types of their parameters, so that no later routine
+// fits better. A result that is named after the routine keeps that name.
+func (b *binder) resolveCall(c invocation, o *overload) {
 	if b.resolver == nil {
 		return
 	}
 
+	b.resolver.unnamed = append(b.resolver.unnamed, c.From)
 	for i, p := range o.params {
 		t, name := b.typeOf(p), namespace.Spell(routine.FullType(b.Schema, p.Type))
 		switch {

@@ -132,7 +132,7 @@ func (b *binder) qualifiedMerged(c mergedColumn, in *scope) func() string {
 		switch {
 		case c.isFull():
 			return coalesce + left() + ", " + right() + ")"
-		case c.side().OID != c.OID:
+		case c.side().OID != c.OID, c.side().Sized && !c.Sized:
 			return side() + "::" + c.Info().Name
 		}
 		return side()
