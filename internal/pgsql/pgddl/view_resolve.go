@@ -142,6 +142,10 @@ func columnNames(columns []*schema.Column) (names []string) {
 
 // ViewSource returns a query that defines a view or a materialized view with its present meaning.
 func ViewSource(s *schema.Schema, view *schema.Table) string {
+	if view.Source == "" { // a mail view
+		return ""
+	}
+
 	r, _ := tryResolving(bind.Env{Schema: s}, view)
 	return asDefined(view, r)
 }
