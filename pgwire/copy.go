@@ -44,15 +44,10 @@ type copySink struct {
 	scratch []byte
 }
 
-// begin starts the output of COPY, with the binary header or the names of the columns if the command asks
-// for one.
+// begin starts the output of COPY, with the names of the columns if the command asks for them.
 func (s *copySink) begin(columns []bind.Column) error {
 	s.columns = columns
 	s.session.send(&pgproto3.CopyOutResponse{OverallFormat: s.c.format(), ColumnFormatCodes: s.c.formats(len(columns))})
-	if s.c.binary {
-		s.session.send(&pgproto3.CopyData{Data: binaryHeader})
-	}
-
 	if !s.c.header || s.c.binary {
 		return nil
 	}
@@ -158,7 +153,7 @@ func (s *session) copyOut(ctx context.Context, c *copyCommand) (int64, error) {
 	}
 
 	if c.binary {
-		s.send(&pgproto3.CopyData{Data: binaryTrailer})
+		s.send(&pgproto3.CopyData{Data: append(out.headerBefore(out.count+1), binaryTrailer...)})
 	}
 
 	s.send(&pgproto3.CopyDone{})

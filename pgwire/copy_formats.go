@@ -34,7 +34,7 @@ func (c *copyCommand) formats(columns int) []uint16 {
 }
 
 func (s *copySink) writeBinary(row []storage.SQLValue) (err error) {
-	b := wire.AppendUint16(s.scratch[:0], uint16(len(row)))
+	b := wire.AppendUint16(s.headerBefore(s.count), uint16(len(row)))
 	for i, v := range row {
 		if b, err = appendField(b, v, s.columns[i].Type); err != nil {
 			return err
@@ -44,6 +44,15 @@ func (s *copySink) writeBinary(row []storage.SQLValue) (err error) {
 	s.scratch = b
 	s.session.send(&pgproto3.CopyData{Data: b})
 	return s.session.flushIfFull(len(b))
+}
+
+// headerBefore returns a buffer for the message with this number. The first has the header of the binary format:
+// some clients expect it together with a row, as PostgreSQL sends it.
+func (s *copySink) headerBefore(number int64) []byte {
+	if number == 1 {
+		return append(s.scratch[:0], binaryHeader...)
+	}
+	return s.scratch[:0]
 }
 
 var errBinaryCopy = &storage.SQLError{State: "22P04", Message: "this is not the binary format of COPY"}
