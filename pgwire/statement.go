@@ -60,7 +60,7 @@ func (s *session) lexicalDialect() pgsql.Dialect {
 // nextStatement returns the first statement of a script, and the rest.
 func (s *session) nextStatement(script string) (*statement, string) {
 	first, rest := syntax.Next(s.lexicalDialect(), script)
-	return &statement{Statement: first}, rest
+	return &statement{Statement: s.withoutDatabase(first)}, rest
 }
 
 // hasStatement reports whether a text has more than comments and semicolons.
@@ -69,7 +69,7 @@ func (s *session) hasStatement(text string) bool {
 }
 
 func (s *session) newStatement(text string) *statement {
-	return &statement{Statement: syntax.Read(s.lexicalDialect(), text)}
+	return &statement{Statement: s.withoutDatabase(syntax.Read(s.lexicalDialect(), text))}
 }
 
 // translation is a statement translated for one version of the schema.
