@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
@@ -161,8 +162,11 @@ func (e *executor) functions() map[string]builtin.Function {
 func (e *executor) databases() (rows []catalog.Row, err error) {
 	all, err := e.session.server.cfg.Databases.Databases(e.ctx, false)
 	granted := func(g storage.DatabaseGrant) bool { return e.session.maySee(g.Address) }
-	mail := storage.Database{Name: cmp.Or(e.session.alias, storage.MailDatabase), Owner: catalog.Owner}
-	for _, d := range append(all, mail) {
+	for _, name := range []string{storage.MailDatabase, mailview.PostgreSQLDatabase} {
+		all = append(all, storage.Database{Name: name, Owner: catalog.Owner})
+	}
+
+	for _, d := range all {
 		visible := e.session.maySee(d.Owner) || slices.ContainsFunc(d.Grants, granted) || d.Owner == catalog.Owner
 		if e.session.confined {
 			visible = d.Name == e.session.database

@@ -133,6 +133,9 @@ func (b looseTyping) castValue(v value, to types.Type) value {
 		b.useCatalog()
 		b.Replace(v.node, call("reference", x, literal(to.String())))
 		v.constant = nil
+	case from.Is(types.RegProc) && to.Is(types.ObjectID) && b.plan.System:
+		b.Replace(v.node, call("to_regproc", x))
+		v.constant = nil
 	case to.Is(types.RegProc):
 		b.Wrap("replace(", v.node, ", 'pg_catalog.', '')")
 	case v.constant != nil:

@@ -69,7 +69,7 @@ func (c *query) derivedRows(name string) []Row {
 		return c.constraintTables()
 	case "view_table_usage":
 		return c.viewTables()
-	case "pg_available_extensions", "pg_available_extension_versions":
+	case "pg_available_extensions", "pg_available_extensions()", "pg_available_extension_versions":
 		return c.availableExtensions()
 	case "pg_cast":
 		return c.casts()

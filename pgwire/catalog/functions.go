@@ -151,7 +151,7 @@ func (c *query) kind(name string) any {
 			return int64(t.Array)
 		}
 	}
-	return nil
+	return lookup(pseudoTypes, unqualified(name))
 }
 
 // columnTypeOf is like [columnType], but returns the zero type for an unknown name.
@@ -180,10 +180,16 @@ func (c *query) role(a builtin.Args) any {
 	return "unknown (OID=" + a.Text(0) + ")"
 }
 
+// numberOfReference returns the OID of a reference that is written as a number, or as "-" for none.
+func numberOfReference(text string) (oid int64, isNumber bool) {
+	oid, err := strconv.ParseInt(text, 10, 64)
+	return oid, err == nil || text == "-"
+}
+
 // reference implements casts to regclass, regtype, regrole and regnamespace.
 func (c *query) reference(a builtin.Args) (oid any) {
 	name, state := a.Text(0), "42704"
-	if number, err := strconv.ParseInt(name, 10, 64); err == nil {
+	if number, isNumber := numberOfReference(name); isNumber {
 		return number
 	}
 	switch a.Text(1) {

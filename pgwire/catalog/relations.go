@@ -23,8 +23,9 @@ var formerColumns = map[string]string{
 	"pg_proc": "proisagg:bool proiswindow:bool",
 }
 
-// tableFunctions return no rows here.
-const tableFunctions = `pg_catalog.pg_get_keywords 0 word:text catcode:char catdesc:text
+// tableFunctions return no rows here, unless they are derived. One that has the name of a view ends in ().
+const tableFunctions = `pg_catalog.pg_available_extensions() 0 name:name default_version:text comment:text
+pg_catalog.pg_get_keywords 0 word:text catcode:char catdesc:text
 pg_catalog.pg_options_to_table 0 option_name:text option_value:text
 pg_catalog.aclexplode 0 grantor:oid grantee:oid privilege_type:text is_grantable:bool`
 

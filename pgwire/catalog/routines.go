@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,7 +42,7 @@ func (c *query) routineFunctions(define func(string, builtin.Signature, func(bui
 
 // routine returns the OID that a number, a name or a name with argument types stands for, or nil.
 func (c *query) routine(name string) any {
-	if oid, err := strconv.ParseInt(name, 10, 64); err == nil {
+	if oid, isNumber := numberOfReference(name); isNumber {
 		return oid
 	}
 	if oid := c.catalog().find("io", name); oid != 0 && c.catalog().functions[name] == nil {
@@ -86,8 +87,18 @@ func (c *catalog) addRoutines() {
 	}
 	for name, oid := range pseudoTypes {
 		c.names[oid] = name
-		c.add("pg_type", Row{"oid": oid, "typname": name, "typtype": "p", "typcategory": "P", "typlen": 4,
-			"typnamespace": systemOID, "typowner": OwnerOID, "typisdefined": true})
+		row := Row{"oid": oid, "typname": name, "typtype": "p", "typcategory": "P", "typlen": 4, "typbyval": true,
+			"typalign": "i", "typdelim": ",", "typtypmod": -1, "typnamespace": systemOID, "typowner": OwnerOID, "typisdefined": true}
+		maps.Copy(row, ioFunctions(name+"_"))
+		switch name {
+		case routine.Record:
+			maps.Copy(row, Row{"typlen": -1, "typbyval": false, "typalign": "d"})
+		case routine.TriggerRow: // it has no binary form
+			delete(row, "typreceive")
+			delete(row, "typsend")
+		}
+		c.add("pg_type", row)
+		c.addIOFunctions(row)
 	}
 	all := routine.Of(c.schema).All()
 	for _, r := range all {

@@ -12,6 +12,7 @@ import (
 	"trivet/internal/pgsql/portable"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
 
@@ -53,28 +54,44 @@ func (c *catalog) addBuiltInTypes() {
 		}
 	}
 	for _, t := range all {
-		c.addType(t, Row{"typtype": "b", "typnamespace": systemOID,
-			"typcollation": c.collation("", types.Of(t.OID))})
+		row := Row{"typtype": "b", "typnamespace": systemOID, "typcollation": c.collation("", types.Of(t.OID)),
+			"typbyval": slices.Contains([]int{1, 2, 4, 8}, int(t.Size)), "typispreferred": preferred.Has(t.Name)}
+		maps.Copy(row, unusualTypes[t.Name])
+		c.addType(t, row)
 	}
+}
+
+// preferred lists the types that win within their categories.
+var preferred = syntax.NewKeywords("bool text oid float8 timestamptz interval inet varbit")
+
+// unusualTypes has the columns of pg_type that do not follow from a type's size.
+var unusualTypes = map[string]Row{
+	"bool": {"typalign": "c"}, "char": {"typalign": "c"}, "uuid": {"typalign": "c"}, "int2": {"typalign": "s"},
+	"name":       {"typalign": "c", "typelem": int64(types.Byte)},
+	"int2vector": {"typelem": int64(types.Int2)}, "oidvector": {"typelem": int64(types.ObjectID)},
 }
 
 // addType adds a type and its array type. given has the values that differ among types.
 func (c *catalog) addType(t types.Info, given Row) {
-	bare := namespace.Bare(t.Name)
 	row := Row{"oid": int64(t.OID), "typname": t.Name, "typlen": t.Size, "typcategory": t.Category,
 		"typarray": int64(t.Array), "typowner": c.owner(), "typstorage": storageOf(t),
 		"typisdefined": true, "typdelim": ",", "typtypmod": -1, "typalign": "i",
-		"typinput": bare + "in", "typoutput": bare + "out", "typreceive": bare + "recv",
 		"typnamespace": given["typnamespace"], "typcollation": 0}
+	if t.Size == 8 || t.OID == types.Interval {
+		row["typalign"] = "d"
+	}
+
 	array := maps.Clone(row)
+	maps.Copy(array, ioFunctions("array_"))
 	if prefix := ioPrefixes[given["typtype"]]; prefix != "" && c.exact {
-		maps.Copy(row, Row{"typinput": prefix + "in", "typoutput": prefix + "out", "typreceive": prefix + "recv"})
+		maps.Copy(row, ioFunctions(prefix))
+	} else {
+		maps.Copy(row, ioFunctions(ioPrefix(namespace.Bare(t.Name))))
 	}
 	maps.Copy(row, given)
 	c.add("pg_type", row)
 	maps.Copy(array, Row{"oid": int64(t.Array), "typname": arrayName(t.Name), "typlen": -1, "typtype": "b",
-		"typcategory": "A", "typarray": 0, "typelem": int64(t.OID), "typinput": "array_in",
-		"typstorage": "x", "typoutput": "array_out", "typreceive": "array_recv",
+		"typcategory": "A", "typarray": 0, "typelem": int64(t.OID), "typstorage": "x",
 		"typcollation": row["typcollation"]})
 	c.add("pg_type", array)
 	c.addIOFunctions(row)
@@ -84,15 +101,31 @@ func (c *catalog) addType(t types.Info, given Row) {
 // ioPrefixes begin the names of the input and output functions of users' types, by typtype.
 var ioPrefixes = map[any]string{"e": "enum_", "d": "domain_", "c": "record_"}
 
+// underscored lists the built-in types whose functions are named like date_in. Others are like textin.
+var underscored = syntax.NewKeywords(`date time timestamp timestamptz interval numeric uuid json jsonb inet cidr macaddr
+	bit varbit hstore`)
+
+func ioPrefix(typeName string) string {
+	if underscored.Has(typeName) {
+		return typeName + "_"
+	}
+	return typeName
+}
+
+// ioFunctions returns the columns of pg_type that name the functions with a prefix.
+func ioFunctions(prefix string) Row {
+	return Row{"typinput": prefix + "in", "typoutput": prefix + "out", "typreceive": prefix + "recv", "typsend": prefix + "send"}
+}
+
 // addIOFunctions lists the functions of a row of pg_type, by which drivers tell the kinds of types.
 func (c *catalog) addIOFunctions(of Row) {
 	if !c.exact || c.dumping {
 		return
 	}
 
-	for _, column := range []string{"typinput", "typoutput", "typreceive"} {
+	for _, column := range []string{"typinput", "typoutput", "typreceive", "typsend"} {
 		name := types.String(of[column])
-		if c.find("io", name) == 0 {
+		if name != "" && c.find("io", name) == 0 {
 			c.add("pg_proc", Row{"oid": c.oid("io", name), "proname": name, "pronamespace": systemOID,
 				"proowner": OwnerOID, "prokind": "f", "provolatile": "i", "proparallel": "s", "proisstrict": true, "prosrc": name,
 				"proargtypes": "[]"})
