@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"trivet/pgsql"
 )
 
 // Operator precedence. Operators that SQLite has keep its order, because SQLite parses them again.
@@ -276,8 +278,11 @@ func (p expressionParser) param() Node {
 	if digits := p.Peek(0).Text[1:]; digits != "" {
 		number, _ = strconv.Atoi(digits) // too many digits give the largest int
 	}
-	if number < 1 || number > maxParams {
+	if number < 1 {
 		p.Unexpected()
+	} else if number > maxParams {
+		pgsql.Abort(&pgsql.Error{State: "42601", Message: "a statement can have at most " + strconv.Itoa(maxParams) + " parameters",
+			Hint: "send fewer rows in each statement, or use COPY", Offset: p.Peek(0).Pos + 1})
 	}
 
 	p.At++

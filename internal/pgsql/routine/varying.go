@@ -10,7 +10,7 @@ import (
 )
 
 // Randoms lists PostgreSQL's functions that return a random value.
-var Randoms = syntax.NewKeywords("random gen_random_uuid gen_random_bytes gen_salt uuid_generate_v1 uuid_generate_v1mc uuid_generate_v4 uuidv4")
+var Randoms = syntax.NewKeywords("random gen_random_uuid gen_random_bytes gen_salt uuid_generate_v1 uuid_generate_v1mc uuid_generate_v4 uuidv4 uuidv7")
 
 var gauges = syntax.NewKeywords("currval lastval clock_timestamp timeofday")
 
