@@ -17,7 +17,12 @@ import (
 // "; " between rows.
 func play(t *testing.T, steps [][2]string) {
 	t.Helper()
-	conn := connect(t, startTrivet(t))
+	playIn(t, "auto", steps)
+}
+
+func playIn(t *testing.T, dialect string, steps [][2]string) {
+	t.Helper()
+	conn := connect(t, startTrivetIn(t, dialect))
 	for _, step := range steps {
 		answer := (&sqlscript.Statement{SQL: step[0]}).Run(conn)
 		var rows []string

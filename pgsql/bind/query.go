@@ -210,7 +210,7 @@ func (b *binder) term(n syntax.Node, sorted bool) term {
 			t.rows = append(t.rows, columns)
 		}
 	case *syntax.Select:
-		if b.listsSets(n.Items) {
+		if b.scope.listsSets = b.listsSets(n.Items); b.scope.listsSets {
 			b.sets++
 		}
 

@@ -19,6 +19,7 @@ type scope struct {
 	hasAggregateOrWindow bool       // it has an aggregate or a window function
 	arrays               [][]string // SQL of the arrays that set-returning functions in the list expand, by their nesting
 	set                  string     // name of the json_each table that expands them
+	listsSets            bool       // the list may call such a function
 	lastSet              int        // the token of the latest such function
 	aggregatedSets       []int      // the tokens of those within an aggregate
 
@@ -56,6 +57,7 @@ type relation struct {
 	snapshot *snapshot     // set if the statement reads a copy
 
 	hasFixedRows bool // see [binder.hasFixedRows]
+	isSeries     bool // it is generate_series
 	hasRowType   bool // it is a function whose columns are those of a table or a composite type
 	lastUse      int  // the token of the latest reference to it
 	feedsLateral bool // a later source uses its columns
@@ -140,7 +142,9 @@ var keywordTypes = map[string]types.OID{
 }
 
 // eachColumns are the columns of json_each, which would make unqualified names ambiguous.
-var eachColumns = syntax.NewKeywords("key value type atom id parent fullkey path json root")
+var eachColumns = syntax.NewKeywords(eachColumnNames)
+
+const eachColumnNames = "key value type atom id parent fullkey path json root"
 
 // column binds a name as a column, or else as a keyword such as current_date.
 func (b *binder) column(n *syntax.Name) value {
@@ -149,6 +153,12 @@ func (b *binder) column(n *syntax.Name) value {
 	}
 
 	r, c, certain := b.resolve(n)
+	if c == nil {
+		r, c = b.besideHelper(n)
+	} else {
+		b.checkHiddenByHelper(n, r)
+	}
+
 	switch {
 	case c == nil:
 		v := b.word(n, certain)

@@ -294,11 +294,8 @@ func (b *binder) namesColumn(clause syntax.Span, name string) bool {
 // emulating json_each.
 func (b *binder) isHiddenResult(n *syntax.Name, c *column) bool {
 	s := b.scope
-	isSet := func(r *relation) bool {
-		return slices.ContainsFunc(r.columns, func(c column) bool { return c.sql != "" })
-	}
 	return b.sets > 0 && eachColumns.Has(n.Name) && c.node != nil && c == b.find(s.results, n.Name) &&
-		(s.set != "" || slices.ContainsFunc(s.relations, isSet))
+		(s.set != "" || slices.ContainsFunc(s.relations, (*relation).isEmulated))
 }
 
 // listsSets reports whether a SELECT list may call a set-returning function.

@@ -33,6 +33,7 @@ func (b *binder) sources(sources []*syntax.Source) {
 			}
 		} else {
 			r := b.relation(s)
+			b.checkJoinedByName(s, r)
 			b.spend(copyWork * len(r.columns))
 			for i, c := range r.columns {
 				r.columns[i].merged = b.merges(s, c.name)
@@ -111,6 +112,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 		}
 		if !b.isMail(n.Name) && b.isFunction(n.Name.Name) {
 			r.columns = b.setInFrom(s, n, r.name)
+			r.isSeries = strings.EqualFold(n.Name.Name, "generate_series")
 			r.oneRow = !b.returnsRows(n.Name.Name) && !recordFunctions.Has(n.Name.Name)
 			return r
 		}
@@ -119,10 +121,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 			b.coerce(arg, types.Type{})
 		}
 
-		r.columns, _ = b.lookupTable(n.Name)
-		if b.plan.System && len(n.Args) == 0 {
-			b.Replace(n, b.Text(n.Name))
-		}
+		r.columns = b.tableFunction(s, n)
 	}
 
 	if b.parsedAsPostgreSQL() {
@@ -145,6 +144,27 @@ func (b *binder) relation(s *syntax.Source) *relation {
 		b.fenceSource(s, r)
 	}
 	return r
+}
+
+// tableFunction returns the columns of a virtual table with arguments, or of a function of the catalogue.
+func (b *binder) tableFunction(s *syntax.Source, n *syntax.Call) []column {
+	name := *n.Name
+	if b.System != nil && b.System.Relation(name.Qualifier, name.Name+"()") != nil { // a view has its name
+		name.Name += "()"
+		b.Replace(n.Name, syntax.QuoteName(name.Name))
+	}
+
+	columns, _ := b.lookupTable(&name)
+	if b.plan.System && len(n.Args) == 0 {
+		b.Replace(n, b.Text(n.Name))
+	}
+	if b.plan.System && s.Columns != nil { // the translation names those of *
+		return visible(columns)
+	}
+	if name.Name != n.Name.Name && s.Alias == nil {
+		b.Wrap("", n, " AS "+syntax.QuoteName(n.Name.Name))
+	}
+	return columns
 }
 
 // isFunction distinguishes a PostgreSQL function from a virtual table with arguments.
@@ -181,6 +201,10 @@ func renamed(columns []column, names []string) []column {
 // statement run there. Under PostgreSQL's rules an unknown table aborts.
 func (b *binder) lookupTable(n *syntax.Name) ([]column, *schema.Table) {
 	if t := b.mailView(n); t != nil {
+		if b.parsedAsPostgreSQL() && b.plan.Warning == "" && strings.HasSuffix(t.Name, "email") { // otherwise the session warns
+			b.spend(len(b.tree.Tokens))
+			b.plan.Warning = mailview.Warning(b.tree.Tokens)
+		}
 		return b.columnsOf(t), t
 	}
 	if t := b.userTable(n); t != nil {

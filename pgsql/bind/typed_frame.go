@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql"
@@ -106,8 +107,21 @@ func (b *binder) rangeOfTimes(key value, offsets []value) value {
 		b.Replace(key.node, "iif("+strings.Join(tests, " AND ")+", "+microseconds(local(at.sql))+", "+schema.Failure("0A000",
 			"a RANGE frame of days begins or ends in an hour that the clock skips or repeats: give the offset in hours, "+
 				"or cast the key to timestamp")+")")
+		b.warnOfChangingClock()
 	}
 	return value{Type: bigint, node: key.node}
+}
+
+// warnOfChangingClock warns of a frame of days in a zone with summer time, before a row makes it fail.
+func (b *binder) warnOfChangingClock() {
+	if b.Zone == nil {
+		return
+	}
+
+	if _, next := time.Date(2040, 1, 1, 0, 0, 0, 0, b.Zone).ZoneBounds(); !next.IsZero() {
+		b.plan.Warning = "this RANGE frame of days will fail once a row's frame begins or ends in an hour that the clock " +
+			"skips or repeats; give the offset in hours, or cast the key to timestamp"
+	}
 }
 
 // frameSpan replaces an offset by its microseconds, and returns it.

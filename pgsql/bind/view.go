@@ -102,6 +102,7 @@ func (b *binder) bindSource(d *definition, r *resolver, a *accesses) view {
 
 		v.describe(t, results)
 		b.usesPath = b.usesPath || inner.usesPath
+		b.plan.Warning = cmp.Or(b.plan.Warning, inner.plan.Warning)
 		return v
 	})
 }

@@ -1,0 +1,88 @@
+package mailview
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/pgsql/syntax"
+)
+
+var (
+	oneRowForEach = syntax.NewKeywords("my_email email")
+	perMailbox    = syntax.NewKeywords("message recipient header attachment body search spam_reason")
+	tests         = syntax.NewKeywords("= == <> != < <= > >= ~ IN NOT IS LIKE ILIKE GLOB BETWEEN COLLATE")
+)
+
+// Warning returns a warning if a statement filters or groups my_email or email by mailbox, which names only one
+// of the mailboxes that hold a message. Otherwise it returns "".
+func Warning(tokens []syntax.Token) string {
+	views, others := namesOf(tokens, oneRowForEach), namesOf(tokens, perMailbox)
+	if views == nil {
+		return ""
+	}
+
+	groups := slices.ContainsFunc(tokens, func(t syntax.Token) bool { return t.Is("GROUP") || t.Is("PARTITION") })
+	inCondition := false
+	for i, t := range tokens {
+		inCondition = t.Is("WHERE") || t.Is("ON") || inCondition && !t.Is("SELECT") && !t.Is("ORDER") && !t.Is("JOIN")
+		if !isColumnMailbox(tokens, i, others) || at(tokens, i+1).Is("=") && at(tokens, i+2).Text == "'INBOX'" {
+			continue
+		}
+
+		if groups || inCondition || tests.Has(at(tokens, i+1).Text) {
+			return "mailbox names only one of the mailboxes that hold a message, so copies are left out; " +
+				"use the view message, or the column mailboxes"
+		}
+	}
+	return ""
+}
+
+// isColumnMailbox reports whether a token is the column mailbox, unless it is that of one of the other relations.
+func isColumnMailbox(tokens []syntax.Token, i int, others []string) bool {
+	if !strings.EqualFold(nameAt(tokens, i), "mailbox") || isRelation(tokens, i) || at(tokens, i+1).Is(".") || at(tokens, i-1).Is("AS") {
+		return false
+	}
+	return !at(tokens, i-1).Is(".") || !slices.Contains(others, strings.ToLower(nameAt(tokens, i-2)))
+}
+
+// namesOf returns the names and aliases under which a statement reads some views.
+func namesOf(tokens []syntax.Token, views syntax.Keywords) (names []string) {
+	for i := range tokens {
+		if !views.Has(nameAt(tokens, i)) || !isRelation(tokens, i) {
+			continue
+		}
+
+		alias := i + 1
+		if at(tokens, alias).Is("(") { // the arguments of search
+			alias += 1 + slices.IndexFunc(tokens[alias:], func(t syntax.Token) bool { return t.Is(")") })
+		}
+		if at(tokens, alias).Is("AS") {
+			alias++
+		}
+		names = append(names, strings.ToLower(nameAt(tokens, i)), strings.ToLower(nameAt(tokens, alias)))
+	}
+	return names
+}
+
+// isRelation reports whether a name may be an item of FROM.
+func isRelation(tokens []syntax.Token, i int) bool {
+	if at(tokens, i-1).Is(".") {
+		return strings.EqualFold(nameAt(tokens, i-2), Schema)
+	}
+	return at(tokens, i-1).Is("FROM") || at(tokens, i-1).Is("JOIN") || at(tokens, i-1).Is(",") && !at(tokens, i).Is("mailbox")
+}
+
+func nameAt(tokens []syntax.Token, i int) string {
+	if t := at(tokens, i); t.Kind == syntax.Word || t.Kind == syntax.Quoted {
+		return t.Value()
+	}
+	return ""
+}
+
+// at returns a token, or an empty one beyond either end.
+func at(tokens []syntax.Token, i int) syntax.Token {
+	if i < 0 || i >= len(tokens) {
+		return syntax.Token{}
+	}
+	return tokens[i]
+}
