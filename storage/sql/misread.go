@@ -8,11 +8,12 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/misread"
 	"trivet/pgsql/syntax"
 )
 
-// warningSession warns of dates that SQLite misreads. It is below any translator, so it sees only what that has
+// warningSession warns of dates that SQLite misreads, and with [mailview.Warning]. It is below any translator, so it sees only what that has
 // left to SQLite.
 type warningSession struct {
 	SQLSession
@@ -40,6 +41,10 @@ func (s warningSession) check(ctx context.Context, in SQLStatement) string {
 	}
 
 	tokens := syntax.Tokens(in.SQL)
+	if warning := mailview.Warning(tokens); warning != "" && (s.inMail || slices.Contains(namesIn(tokens), MailDatabase)) {
+		return warning
+	}
+
 	kinds := map[string]misread.Kind{}
 	column := func(name string) misread.Kind {
 		if _, known := kinds[name]; !known {

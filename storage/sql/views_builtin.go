@@ -70,10 +70,14 @@ const isMineOrShared = `CASE WHEN m.account IN ({me}) OR m.mailbox_id IN (SELECT
   ELSE m.id IN (SELECT id FROM message WHERE mailbox_id IN (SELECT id FROM mailbox WHERE {granted})) END`
 
 var builtInQueries = []builtInQuery{
+	// An address is the account's own if it has sent under it as often as it has heard from it.
 	{"writers", "Who writes to me most", []MailQueryParameter{daysBack("365"), paramLimit},
-		`SELECT from_address AS address, max(from_name) AS name, count(*) AS messages, max(received) AS last
-FROM {my_email} WHERE direction = 'in' AND NOT junk AND received >= {then}
-GROUP BY from_address HAVING count(from_address) > 0 ORDER BY messages DESC, last DESC {limit}`},
+		`SELECT address, max(name) AS name, CAST(sum(came) AS bigint) AS messages, max(last) AS last
+FROM (SELECT from_address AS address, count(*) FILTER (WHERE direction = 'in') AS came,
+    max(from_name) FILTER (WHERE direction = 'in') AS name, max(received) FILTER (WHERE direction = 'in') AS last
+  FROM {my_email} WHERE direction <> 'draft' AND NOT junk AND from_address <> account AND received >= {then}
+  GROUP BY account, from_address HAVING count(*) < 2 * count(*) FILTER (WHERE direction = 'in')) w
+GROUP BY address ORDER BY messages DESC, last DESC {limit}`},
 
 	{"quota", "What is filling my quota", nil,
 		`SELECT b.account, b.name AS mailbox, b.messages, b.bytes,
@@ -123,6 +127,8 @@ GROUP BY from_address HAVING count(*) FILTER (WHERE NOT seen) > 0 ORDER BY unrea
 FROM (SELECT mailbox_id, uid, received FROM {my_email}
   WHERE mailbox = 'INBOX' AND received >= {then} ORDER BY received DESC {fence}) n
 CROSS JOIN email m WHERE m.mailbox_id = n.mailbox_id AND m.uid = n.uid AND NOT m.automatic AND NOT m.answered
+AND coalesce(m.from_address, '') <> m.account AND NOT EXISTS (SELECT 1 FROM email o
+  WHERE o.account = m.account AND o.thread = m.thread AND o.message_id = m.message_id AND o.direction = 'out')
 ORDER BY n.received DESC {limit}`},
 
 	{"lists", "Which mailing lists and newsletters come, and do I read them", []MailQueryParameter{daysBack("90"), paramLimit},

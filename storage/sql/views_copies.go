@@ -25,6 +25,7 @@ type accountMail struct {
 	hasFlags  bool            // those of copies are up to date
 
 	sent, came replies
+	teams      map[string]bool // see [accountMail.isTeam]
 }
 
 // messageCopy is a message in one mailbox.
@@ -53,7 +54,7 @@ func (v *viewer) mailOf(ctx context.Context, address string, flags bool) (a *acc
 		return a, nil
 	}
 
-	a = &accountMail{v: v, ctx: ctx, hasFlags: flags}
+	a = &accountMail{v: v, ctx: ctx, hasFlags: flags, teams: map[string]bool{}}
 	a.sent.direction = directionOut
 	a.came.direction = directionIn
 	if a.addresses, err = v.aliasesOf(ctx, address); err != nil {

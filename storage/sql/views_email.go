@@ -13,13 +13,13 @@ import (
 	"trivet/storage/message"
 )
 
-var viewEmail = viewTable{name: "email", columns: afterItemColumns(emailColumns), rows: (*viewer).emails,
+var viewEmail = viewTable{name: "email", columns: emailViewColumns(), rows: (*viewer).emails,
 	text: "Like my_email, for every account whose mail you may read."}
 
 // viewMyEmail is a view and not a column of viewEmail, because SQLite would not pass on "WHERE mine". An
 // administrator's query would then read all accounts.
-var viewMyEmail = viewTable{name: "my_email", columns: afterItemColumns(emailColumns),
-	text: "Your own messages, with one row for each, however many mailboxes hold it. Use it to count.",
+var viewMyEmail = viewTable{name: "my_email", columns: emailViewColumns(),
+	text: "Your own messages, with one row for each, however many mailboxes hold it. Use it to count messages, and the view message to count by mailbox.",
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		if v.id != 0 { // the first equality selects the mailboxes
 			mine := database.Constraint{Column: q.column("account"), Op: database.OpEqual, Value: v.address}
@@ -27,6 +27,14 @@ var viewMyEmail = viewTable{name: "my_email", columns: afterItemColumns(emailCol
 		}
 		return v.emails(ctx, q)
 	}}
+
+// emailViewColumns returns the columns of email and my_email.
+func emailViewColumns() []viewColumn {
+	all := afterItemColumns(emailColumns)
+	all[slices.IndexFunc(all, func(c viewColumn) bool { return c.name == "mailbox" })].text =
+		"one of the mailboxes that hold it: Sent, INBOX, Drafts or Junk before any other, and Trash last; see mailboxes"
+	return all
+}
 
 var viewMe = viewTable{name: "me",
 	text:    "Your own account, as in: WHERE account IN (SELECT account FROM me). For commands on the server, all accounts.",
@@ -51,7 +59,7 @@ func (v *viewer) emails(ctx context.Context, q viewQuery) (pages, error) {
 	s.enter = func() (err error) {
 		if q.needsOnly(summarisedEmailColumns) {
 			byAuthor := q.needs("direction") && s.box.direction() == ""
-			s.needs = &summary.Needs{Flags: flags, Author: byAuthor || q.needs("from_name", "from_address")}
+			s.needs = &summary.Needs{Flags: flags || byAuthor, Author: byAuthor || q.needs("from_name", "from_address")}
 		}
 		of, err = v.mailOf(ctx, s.box.account, flags)
 		return err
@@ -104,7 +112,7 @@ var emailColumns = []messageColumn{
 	ofMessage("preview"),
 	{viewColumn{"list", kindText, 0, "its List-Id, or the sender of a newsletter without one; NULL for other mail"},
 		mailbox.FieldStructure | mailbox.FieldEnvelope, (*viewedItem).list},
-	{viewColumn{"automatic", kindBoolean, 0, "comes from a list or a program, as its header says"}, mailbox.FieldStructure,
+	{viewColumn{"automatic", kindBoolean, 0, "comes from a list or a program, as its header says; a team's own group is no list"}, mailbox.FieldStructure,
 		func(it *viewedItem) (SQLValue, error) { return it.isAutomatic() }},
 }
 
@@ -150,7 +158,7 @@ const (
 	directionDraft = "draft"
 )
 
-// direction returns the direction of all messages in a mailbox, or "" if each one's author decides.
+// direction returns the direction of all messages in a mailbox, or "" if each one's flags and author decide.
 func (m *viewedMailbox) direction() SQLValue {
 	switch {
 	case m.use == mailbox.UseSent:
@@ -166,6 +174,9 @@ func (m *viewedMailbox) direction() SQLValue {
 func (it *viewedItem) direction() (SQLValue, error) {
 	if direction := it.in.direction(); direction != "" {
 		return direction, nil
+	}
+	if it.Flags&mailbox.FlagDraft != 0 { // it was discarded or filed
+		return directionDraft, nil
 	}
 
 	author, err := it.author()
@@ -189,15 +200,4 @@ func (it *viewedItem) list() (SQLValue, error) {
 		return nil, err
 	}
 	return lowerOrNull(author.Address), nil
-}
-
-func (it *viewedItem) isAutomatic() (bool, error) {
-	header, err := it.header()
-	for f := range message.Fields(header) {
-		name := strings.ToLower(string(f.Name))
-		if strings.HasPrefix(name, "list-") || name == "auto-submitted" && !strings.EqualFold(f.Value(), "no") {
-			return true, nil
-		}
-	}
-	return false, err
 }

@@ -24,6 +24,7 @@ type letter struct {
 	size      int
 
 	seen, answered, automatic bool
+	isOwn                     bool // it came back to its author
 }
 
 func (l *letter) in(folder string) bool { return slices.Contains(l.folders, folder) }

@@ -93,13 +93,13 @@ func truthsOfMail(own, shared letters) map[string]truth {
 	}
 
 	return map[string]truth{
-		"writers": {"address messages", own.came(365).where(func(l *letter) bool { return !l.in("Junk") }).countBy(senderOf)},
+		"writers": {"address messages", own.came(365).where(func(l *letter) bool { return !l.in("Junk") && !l.isOwn }).countBy(senderOf)},
 		"unread":  {"from_address unread", own.came(90).where(func(l *letter) bool { return !l.seen }).countBy(senderOf)},
 		"lists":   {"list messages", own.came(90).countBy(func(l *letter) string { return l.list })},
 		"months":  {"month messages", own.came(9999).countBy(timeAs("2006-01"))},
 		"hours":   {"hour_utc messages", own.came(30).countBy(timeAs("15"))},
 		"unanswered": {"subject",
-			own.came(30).where(func(l *letter) bool { return l.in("INBOX") && !l.answered && !l.automatic }).each(subjectOf)},
+			own.came(30).where(func(l *letter) bool { return l.in("INBOX") && !l.answered && !l.automatic && !l.isOwn }).each(subjectOf)},
 		"largest": {"subject size mailboxes",
 			own.each(func(l *letter) string { return fmt.Sprint(l.subject, " ", l.size, " ", strings.Join(l.folders, ", ")) })},
 		"old-files":     {"file", own.where(hasFile).each(func(l *letter) string { return l.file })},
@@ -149,12 +149,7 @@ func newMailOffice(t *testing.T) mailOffice {
 		n.mail[owner] = generateMail(n.Office, seeds.Rand(uint64(i)), owner)
 	}
 	n.RawIMAP("bob").Must("SETACL Work ann@" + domain + " lrs")
-
-	var all []builtIn
-	n.Must(json.Unmarshal([]byte(n.Run("sql --query list")), &all))
-	for _, q := range all {
-		n.queries[q.Name] = q
-	}
+	n.listQueries()
 	return n
 }
 
