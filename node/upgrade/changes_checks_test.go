@@ -55,3 +55,23 @@ func TestTrialNamesRowsThatFailACheck(t *testing.T) {
 		}
 	}
 }
+
+func TestViewsThatMayBecomeSlower(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	defer translateSQL(t.Context(), f.Store)()
+	ann := f.AddAccount("ann@example.org")
+
+	f.Must(storagetest.ErrorOf(f.CreateDatabaseIn(t.Context(), "postgresql", "club", ann.Address, 0)))
+	for name, volatility := range map[string]string{"slow": "VOLATILE", "fast": "STABLE"} {
+		f.MustSQL(ann, "club", "CREATE FUNCTION "+name+"(n int) RETURNS int LANGUAGE plpgsql "+volatility+
+			" AS $$ BEGIN IF n < 0 THEN RAISE 'negative'; END IF; RETURN n; END $$")
+		f.MustSQL(ann, "club", "CREATE VIEW of_"+name+" AS SELECT "+name+"(1)")
+	}
+
+	for level, want := range map[int]int{dataTrialLevel - 1: 1, dataTrialLevel: 0} {
+		got := strings.Join(pgsql.Must(tryStored(t.Context(), f.Store, level)), "\n")
+		if strings.Count(got, "view of_slow may become slower") != want || strings.Contains(got, "of_fast") {
+			t.Errorf("from level %d: got %q, want of_slow named %d times", level, got, want)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"trivet/internal/pgsql/pgddl"
 	"trivet/internal/pgsql/plpgsql"
 	"trivet/internal/pgsql/routine"
+	"trivet/internal/pgsql/viewdef"
 	"trivet/internal/storage/question"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -72,6 +73,20 @@ func (d definitions) compileView(ctx context.Context, s *schema.Schema, view *sc
 	}
 }
 
+// nameRaisingFunctions names a view that becomes slower, because a call that may raise an error is no longer skipped.
+func (d definitions) nameRaisingFunctions(s *schema.Schema, view *schema.Table) {
+	if d.level >= dataTrialLevel {
+		return
+	}
+
+	for _, r := range routine.Of(s).All() {
+		if r.Volatility == "VOLATILE" && viewdef.Read(view).Calls(r.Key()) && routine.Of(s).Effects(r).Fails {
+			d.lines = append(d.lines, fmt.Sprintf("database %s: view %s may become slower, because it now calls %s for all rows, "+
+				"even if nobody reads the result; if you can, declare the function STABLE", d.name, namespace.Label(view.Name), namespace.Spell(r.Key())))
+		}
+	}
+}
+
 func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) {
 	s := c.Env.Schema
 	d.nameHiddenParents(s)
@@ -93,6 +108,7 @@ func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) 
 		switch table.RelKind() {
 		case "v":
 			d.compileView(ctx, s, table)
+			d.nameRaisingFunctions(s, table)
 		case "m":
 			d.compile(ctx, "materialized view "+o.Name, routine.FromHome(s, table.Source))
 		}
