@@ -131,6 +131,20 @@ func loginPassword(
 	return string(typed), nil
 }
 
+// databaseChoices lists the first databases, and mail.
+func databaseChoices(databases []storage.Database) string {
+	const most = 20
+
+	var names []string
+	for _, d := range databases[:min(len(databases), most)] {
+		names = append(names, d.Name)
+	}
+	if len(databases) > most {
+		names = append(names, "others in 'trivet database list'")
+	}
+	return strings.Join(append(names, storage.MailDatabase), ", ")
+}
+
 // sql runs the statements from the flags or from standard input, interactively on a terminal.
 func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string) error {
 	if o.query == listQueries {
@@ -151,8 +165,8 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 			return err
 		}
 		if len(databases) != 1 {
-			return config.Usagef("there are %d databases besides mail; choose one with -d, "+
-				"or make one with 'trivet database add'", len(databases))
+			return config.Usagef("there are %d databases besides mail; choose one with -d (%s), "+
+				"or make one with 'trivet database add'", len(databases), databaseChoices(databases))
 		}
 
 		o.database = databases[0].Name

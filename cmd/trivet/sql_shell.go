@@ -251,8 +251,11 @@ func (s *sqlShell) interactive(ctx context.Context) error {
 		}
 
 		trimmed := strings.TrimSpace(text)
-		if statement == "" && (trimmed == `\q` || trimmed == "exit" || trimmed == "quit") {
+		if trimmed == `\q` || statement == "" && (trimmed == "exit" || trimmed == "quit") {
 			return nil
+		}
+		if statement == "" && strings.EqualFold(strings.TrimSuffix(trimmed, ";"), "help") {
+			text = `\?`
 		}
 
 		statement += text + "\n"
