@@ -149,7 +149,7 @@ sqlforms: build ## send all recorded and 25,000 generated statements in forms th
 sqllogic: build ## compare with a plain SQLite: the sqllogictest files in TRIVET_SQLLOGIC if it is set, and 100 made-up databases
 	TRIVET_SQL_RANDOM=$${TRIVET_SQL_RANDOM:-100} $(LONG) '^(TestSQLLogic|TestRandomSQL)$$' ./test/sql
 
-sqltools: build ## run ORMs and migration tools
+sqltools: build ## run ORMs, migration tools and an analyst's clients
 	$(LONG) $(DEFERRED_HERE)
 
 davclients: build ## sync with Thunderbird and Evolution's data server, in a network of loopback only

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
 )
 
@@ -30,6 +31,15 @@ func Start(t testing.TB) Server {
 	return Server{in.bin, in.serve("data", "5432", "-F", "-h", "")}
 }
 
+// StartFrom runs the PostgreSQL whose programs are in a directory, on a port of loopback. It returns the URL of
+// an empty database.
+func StartFrom(t testing.TB, bin string) string {
+	t.Helper()
+	address := freeport.Addr(t)
+	_, password := installFrom(t, bin).serveTCP(address, "-F")
+	return connectionURL(address, password)
+}
+
 // installation is a temporary directory for servers, with the data of an empty one.
 type installation struct {
 	t        testing.TB
@@ -45,8 +55,13 @@ func install(t testing.TB) installation {
 		need.Package(t, "PostgreSQL", "postgresql")
 	}
 
+	return installFrom(t, filepath.Dir(found[0]))
+}
+
+func installFrom(t testing.TB, bin string) installation {
+	t.Helper()
 	dir, owner := makeDirectory(t)
-	in := installation{t, filepath.Dir(found[0]), dir, owner}
+	in := installation{t, bin, dir, owner}
 	in.run("initdb", "-D", "data", "-N", "-U", "ann", "-E", "UTF8", "--locale=C.UTF-8")
 	return in
 }
