@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/dns"
+	"trivet/internal/node/publicdns"
 	"trivet/node/cluster"
 	"trivet/storage"
 )
@@ -158,6 +159,13 @@ func (m *Manager) hasProvider(ctx context.Context, name string) bool {
 // needsOperator reports whether the certificate of name can be ordered only by hand.
 func (m *Manager) needsOperator(ctx context.Context, s ACMESettings, name string) bool {
 	return (s.Challenge == challengeDNS || isWildcard(name)) && !m.hasProvider(ctx, name)
+}
+
+// ownAddresses returns the cluster's addresses in the public DNS, and those that resolver gives it: a private
+// CA may see only the latter.
+func (m *Manager) ownAddresses(ctx context.Context, resolver *dns.Resolver, hosts []cluster.Host) []netip.Addr {
+	public := m.cluster.Addresses(ctx, publicdns.New(m.Replica, resolver), hosts)
+	return append(public, m.cluster.Addresses(ctx, resolver, hosts)...)
 }
 
 // elsewhere returns the reason why a CA would not reach this cluster at name, or "" if it would.

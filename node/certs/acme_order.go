@@ -55,7 +55,7 @@ func (m *Manager) orderDue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ours, holds := m.cluster.Addresses(ctx, m.Resolver, hosts), m.ACME.holds(ctx, client)
+	ours, holds := m.ownAddresses(ctx, m.Resolver, hosts), m.ACME.holds(ctx, client)
 	for _, w := range names {
 		got, err := m.ACME.storedLeaf(ctx, client, w.name)
 		if err != nil {

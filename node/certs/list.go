@@ -69,7 +69,7 @@ func (m *Manager) page(ctx context.Context, in listRequest, r paging.Request) ([
 			list, missing[w.name] = append(list, Entry{Names: []string{w.name}, Source: SourceNone}), w
 		}
 	}
-	list, ours := paging.Apply(r, list), m.cluster.Addresses(ctx, m.Resolver, hosts)
+	list, ours := paging.Apply(r, list), m.ownAddresses(ctx, m.Resolver, hosts)
 	for i, e := range list {
 		if e.Source == SourceNone {
 			how, obstacle := m.validationOf(ctx, m.Resolver, s, missing[e.Names[0]], ours)

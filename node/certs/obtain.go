@@ -51,7 +51,7 @@ func (m *Manager) obtainCertificates(ctx context.Context, in ObtainRequest) ([]O
 		return nil, err
 	}
 
-	results, ours := []Obtained{}, m.cluster.Addresses(ctx, resolver, hosts)
+	results, ours := []Obtained{}, m.ownAddresses(ctx, resolver, hosts)
 	for _, w := range names {
 		name := w.name
 		how, obstacle := m.validationOf(ctx, resolver, s, w, ours)

@@ -13,6 +13,7 @@ import (
 	"trivet/hosting"
 	"trivet/internal/feature"
 	"trivet/internal/node/demodns"
+	"trivet/internal/node/publicdns"
 	"trivet/node/antispam"
 	"trivet/node/backups"
 	"trivet/node/certs"
@@ -89,6 +90,7 @@ type checkup struct {
 	node    *Node
 	in      Options
 	dns     zone.Lookups
+	public  zone.Lookups // for the cluster's own names and addresses
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
 	members []raft.Member
 	hosts   []cluster.Host
@@ -159,8 +161,8 @@ func (n *Node) newCheckup(ctx context.Context, in Options) (*checkup, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &checkup{node: n, in: in, dns: resolver, dial: n.Settings.Queue.Source.Dial,
-		ipv6: n.Settings.Queue.IPv6}
+	d := &checkup{node: n, in: in, dns: resolver, public: publicdns.New(n.Replica, resolver),
+		dial: n.Settings.Queue.Source.Dial, ipv6: n.Settings.Queue.IPv6}
 	if d.members, err = n.Raft.Members(ctx); err != nil {
 		return nil, replica.StorageError(err)
 	}
@@ -173,7 +175,7 @@ func (n *Node) newCheckup(ctx context.Context, in Options) (*checkup, error) {
 	}
 	d.smarthost = zone.SmarthostOf(d.routes, "")
 	if !in.Offline || !in.NoBlocklists {
-		d.ours = n.cluster.Addresses(ctx, resolver, d.hosts)
+		d.ours = n.cluster.Addresses(ctx, d.public, d.hosts)
 	}
 	return d, nil
 }

@@ -57,7 +57,7 @@ func testDoctor(dns nodetest.FakeDNS) *checkup {
 		dns.Addresses = map[string]string{}
 	}
 	dns.Addresses["127.0.0.1"] = "127.0.0.1"
-	return &checkup{dns: dns, dial: (&net.Dialer{}).DialContext}
+	return &checkup{dns: dns, public: dns, dial: (&net.Dialer{}).DialContext}
 }
 
 func TestDoctorReadsTheClock(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"trivet/internal/base/printable"
+	"trivet/internal/node/publicdns"
 	"trivet/node/cluster"
 	"trivet/node/health"
 	"trivet/node/zone"
@@ -153,8 +154,11 @@ func (d *checkup) connect(ctx context.Context, target string) (net.Conn, error) 
 func (d *checkup) reverse(ctx context.Context, h cluster.Host) []health.Finding {
 	addresses := h.Addresses
 	if len(addresses) == 0 {
-		// The domain check reports a name without addresses.
-		addresses, _ = d.dns.LookupNetIP(ctx, "ip", h.Name)
+		var err error // the domain check reports a name without addresses
+		if addresses, err = d.public.LookupNetIP(ctx, "ip", h.Name); errors.Is(err, publicdns.ErrUnchecked) {
+			return []health.Finding{{Check: health.Say("reverse", h.Name), Status: health.Warn,
+				Found: publicdns.Explain(err), Advice: publicdns.Advice}}
+		}
 	}
 	var findings []health.Finding
 	for _, ip := range addresses {
@@ -162,8 +166,11 @@ func (d *checkup) reverse(ctx context.Context, h cluster.Host) []health.Finding 
 			continue
 		}
 		f := health.Finding{Check: health.Say("reverse", ip)}
-		if f.Status, f.Found = zone.CheckReverse(ctx, d.dns, ip, h.Name); f.Status != health.OK {
+		if f.Status, f.Found = zone.CheckReverse(ctx, d.public, ip, h.Name); f.Status != health.OK {
 			f.Advice = health.Say("reverse-advice", h.Name)
+		}
+		if publicdns.IsUnchecked(f.Found) {
+			f.Advice = publicdns.Advice
 		}
 		if ip.Is6() && f.Status == health.Fail && d.ipv6.PrefersIPv4() {
 			f.Status, f.Found = health.Warn, health.Say("reverse-ipv4")

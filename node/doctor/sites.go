@@ -50,7 +50,7 @@ func (d *checkup) siteName(ctx context.Context, host string) []health.Finding {
 	if d.in.Offline {
 		return nil
 	}
-	found, err := d.dns.LookupNetIP(ctx, "ip", host)
+	found, err := d.public.LookupNetIP(ctx, "ip", host)
 	foreign := slices.IndexFunc(found, func(a netip.Addr) bool {
 		return !slices.Contains(d.ours, a.Unmap())
 	})

@@ -15,13 +15,13 @@ import (
 	"trivet/internal/feature"
 	"trivet/internal/feature/gate"
 	"trivet/internal/mail/envelope"
+	"trivet/internal/node/publicdns"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/health"
 	"trivet/node/metrics"
 	"trivet/node/replica"
-	"trivet/node/zone"
 	"trivet/smtp"
 	"trivet/smtp/queue"
 	"trivet/storage"
@@ -82,6 +82,7 @@ func (s *Sender) Feature(receiving func() smtp.Config) feature.Part {
 func (s *Sender) Run(ctx context.Context, receiving smtp.Config) {
 	sender := &peers{sender: s}
 	sender.look(ctx)
+	six := ipv6Choice{s.Replica, publicdns.New(s.Replica, s.Resolver)}
 	q := queue.New(queue.Config{
 		Node:         s.ID(),
 		Hostname:     s.Hostname(),
@@ -101,12 +102,12 @@ func (s *Sender) Run(ctx context.Context, receiving smtp.Config) {
 		Sign:         s.SignOrNot,
 		Grace:        time.Duration(s.Settings.ShutdownTimeout),
 		Flush:        time.Duration(s.Settings.Housekeeping),
-		IPv6:         s.welcomeOverIPv6,
+		IPv6:         six.isWelcome,
 		ReturnTo:     receiving.ReturnTo,
 		Language:     s.languageOf,
 		Ended:        s.metrics.Ended,
 		LeaveFields:  s.leaveFields,
-		Dial:         s.Settings.Queue.Source.Dial,
+		Dial:         six.dial,
 		Token:        s.routeToken,
 
 		KeeperAddress: envelope.SRS{Key: receiving.SRSKey, Now: s.Now}.KeeperAddress,
@@ -116,27 +117,6 @@ func (s *Sender) Run(ctx context.Context, receiving smtp.Config) {
 	defer stop()
 	go clock.Every(watching, inContact/2, sender.look)
 	q.Run(ctx)
-}
-
-// welcomeOverIPv6 reports whether mail should go to an IPv6 address. With queue-ipv6 set to auto,
-// the local source address needs forward-confirmed reverse DNS, without which many servers refuse
-// mail. The resolver caches the lookups.
-func (s *Sender) welcomeOverIPv6(ctx context.Context, to netip.AddrPort) bool {
-	if s.Settings.Queue.IPv6 != "auto" {
-		return s.Settings.Queue.IPv6 == "on"
-	}
-	// Dialing UDP sends nothing; it only selects the source address.
-	conn, err := s.Settings.Queue.Source.Dial(ctx, "udp", to.String())
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	from, err := netip.ParseAddrPort(conn.LocalAddr().String())
-	if err != nil {
-		return false
-	}
-	status, _ := zone.CheckReverse(ctx, s.Resolver, from.Addr().WithZone(""), s.Hostname())
-	return status != health.Fail
 }
 
 // languageOf returns the language in which an account last used the web pages, or "" if that is

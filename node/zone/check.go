@@ -2,6 +2,7 @@ package zone
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -11,6 +12,7 @@ import (
 
 	"trivet/dns"
 	"trivet/internal/base/dnserr"
+	"trivet/internal/node/publicdns"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/health"
@@ -38,6 +40,8 @@ type zoneCheck struct {
 	p    publication
 	ours []netip.Addr     // the nodes' addresses, as configured and as resolved
 	ipv6 config.Automatic // whether mail leaves over IPv6
+
+	unchecked error // why ours may lack a node's public address, or nil
 }
 
 // maxParallelChecks limits the number of concurrent record checks.
@@ -66,6 +70,10 @@ func (c *zoneCheck) checkGroup(ctx context.Context, group []Record) health.Findi
 	f := health.Finding{Check: web.Verbatim(first.Type + " " + first.Name)}
 	f.Status, f.Found = first.check(ctx, c, group)
 	if f.Status == health.OK {
+		return f
+	}
+	if publicdns.IsUnchecked(f.Found) {
+		f.Advice = publicdns.Advice
 		return f
 	}
 	f.Advice = health.Say("publish", first.Zone)
@@ -110,8 +118,11 @@ func missing(err error, absent health.Status, why web.Phrase) (health.Status, we
 	if IsNotFound(err) {
 		return absent, why
 	}
-	return health.Warn, health.Say("dns-silent", err)
+	return unanswered(err)
 }
+
+// unanswered converts the error of a lookup that got no answer to a warning.
+func unanswered(err error) (health.Status, web.Phrase) { return health.Warn, publicdns.Explain(err) }
 
 // IsNotFound reports whether the DNS answered that there is no such record.
 func IsNotFound(err error) bool { return dnserr.IsNotFound(err) }
@@ -206,6 +217,9 @@ func CheckReverse(
 	}
 	for _, name := range names {
 		back, err := d.LookupNetIP(ctx, "ip", strings.TrimSuffix(name, "."))
+		if errors.Is(err, publicdns.ErrUnchecked) {
+			return unanswered(err)
+		}
 		if err != nil || !slices.Contains(back, ip) {
 			continue
 		}
@@ -250,7 +264,11 @@ func checkHere(ctx context.Context, c *zoneCheck, group []Record) (health.Status
 		return missing(err, health.Warn, health.Say("none"))
 	}
 	for _, ip := range found {
-		if !slices.Contains(c.ours, ip) {
+		switch {
+		case slices.Contains(c.ours, ip):
+		case c.unchecked != nil:
+			return unanswered(c.unchecked)
+		default:
 			return health.Warn, health.Say("leads-elsewhere", ip)
 		}
 	}
@@ -281,7 +299,7 @@ func checkTLSA(ctx context.Context, c *zoneCheck, group []Record) (health.Status
 	name := strings.TrimSuffix(group[0].Name, ".")
 	secure, err := c.dns.Secure(ctx, "TLSA", name)
 	if err != nil && !IsNotFound(err) {
-		return health.Warn, health.Say("dns-silent", err)
+		return unanswered(err)
 	}
 	found, err := c.dns.LookupTLSA(ctx, name)
 	switch {
@@ -290,7 +308,7 @@ func checkTLSA(ctx context.Context, c *zoneCheck, group []Record) (health.Status
 	case IsNotFound(err):
 		return health.OK, health.Say("tlsa-useless")
 	case err != nil:
-		return health.Warn, health.Say("dns-silent", err)
+		return unanswered(err)
 	}
 	for _, t := range found {
 		if fmt.Sprintf("%d %d %d %x", t.Usage, t.Selector, t.MatchingType,

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/node/publicdns"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -86,7 +87,7 @@ func (z *Zones) keyIsPublished(ctx context.Context, key DKIMKey) error {
 	if err != nil {
 		return refuse(err.Error())
 	}
-	found, err := resolver.LookupTXT(ctx, key.Name)
+	found, err := publicdns.New(z.Replica, resolver).LookupTXT(ctx, key.Name)
 	switch {
 	case err != nil:
 		return refuse("the DNS has no record " + key.Name + ": " + err.Error())

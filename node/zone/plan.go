@@ -102,6 +102,7 @@ type planner struct {
 	owned     []dnsprovider.Record
 	replace   []string
 	dns       Lookups
+	public    Lookups              // for the nodes' own names
 	present   []dnsprovider.Record // in the zones, without those that a step removes
 	managed   []string             // the names that have a provider
 
@@ -114,7 +115,7 @@ type planner struct {
 
 func newPlanner(p publication, owned []dnsprovider.Record, replace []string, d Lookups) *planner {
 	planner := &planner{advice: p, domain: p.Domain, hosts: cluster.HostNames(p.Hosts), records: p.records(),
-		service: p.Service, withdrawn: p.Withdrawn, owned: owned, dns: d}
+		service: p.Service, withdrawn: p.Withdrawn, owned: owned, dns: d, public: d}
 	for _, name := range replace {
 		planner.replace = append(planner.replace, strings.ToLower(strings.TrimSuffix(name, ".")))
 	}
@@ -198,6 +199,8 @@ func (p *planner) adapt(ctx context.Context) {
 	switch {
 	case replacesMX && !p.hostsResolve(ctx):
 		p.mxObstacle, replacesMX = reason("no-address"), false
+	case replacesMX && uncheckedHost(ctx, p.public, without(p.hosts, p.managed)) != nil:
+		p.mxObstacle, replacesMX = reason("unchecked"), false
 	case replacesMX && p.advice.forbidsNodes():
 		p.mxObstacle, replacesMX = reason("forbidden"), false
 	}
@@ -373,7 +376,7 @@ func (p *planner) hostsResolve(ctx context.Context) bool {
 			return !slices.ContainsFunc(p.present, isAddress) &&
 				!slices.ContainsFunc(p.records, func(r Record) bool { return !r.Todo && isAddress(r.plain()) })
 		}
-		_, err := p.dns.LookupNetIP(ctx, "ip", host)
+		_, err := p.public.LookupNetIP(ctx, "ip", host)
 		return IsNotFound(err)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/node/publicdns"
 	"trivet/node/cluster"
 	"trivet/node/internal/dnsprovider"
 	"trivet/node/nodetest"
@@ -116,6 +117,27 @@ func TestPlans(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestUncheckedHostHoldsTheMX(t *testing.T) {
+	hosts := []cluster.Host{{Name: "mx.elsewhere.example"}}
+	p := newPlanner(publication{Domain: "example.org", Hosts: hosts}, nil, []string{"mx"},
+		nodetest.FakeDNS{Addresses: map[string]string{hosts[0].Name: "127.0.1.1"}})
+	p.public = nodetest.FakeDNS{Err: publicdns.ErrUnchecked}
+	p.present, p.managed = zoneOf("@ MX 1 mx.old.example."), []string{"example.org"}
+	if err := p.run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	var got []string
+	for _, s := range p.steps {
+		if s.Type == "MX" {
+			got = append(got, s.Action)
+		}
+	}
+	if want := []string{"keep", "hold"}; !slices.Equal(got, want) {
+		t.Errorf("the steps for the MX records are %q, want %q", got, want)
 	}
 }
 

@@ -2,11 +2,13 @@ package zone
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"strings"
 	"time"
 
 	"trivet/internal/base/printable"
+	"trivet/internal/node/publicdns"
 	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/node/health"
@@ -39,7 +41,7 @@ func (c *zoneCheck) only(
 	found, err := lookUpTexts(ctx, c.dns, name, version)
 	switch {
 	case err != nil:
-		return "", health.Warn, health.Say("dns-silent", err)
+		return "", health.Warn, publicdns.Explain(err)
 	case len(found) == 0:
 		return "", absent, health.Say("none")
 	case len(found) > 1:
@@ -80,8 +82,15 @@ func (c *zoneCheck) nodesMaySend(ctx context.Context, domain, text string) (heal
 			// A host without addresses gets its own finding.
 			addresses, _ = c.dns.LookupNetIP(ctx, "ip", h.Name)
 		}
+		if len(addresses) == 0 && c.unchecked != nil {
+			return unanswered(c.unchecked)
+		}
 		for _, ip := range addresses {
-			if verdict := c.spf(ctx, ip, h.Name, domain); verdict.Result != spf.Pass {
+			verdict := c.spf(ctx, ip, h.Name, domain)
+			if verdict.Result == spf.TempError && c.unchecked != nil {
+				return unanswered(c.unchecked)
+			}
+			if verdict.Result != spf.Pass {
 				return health.Fail, health.Say("spf-fails", h.Name, ip, verdict.Result,
 					verdict.Reason)
 			}
@@ -171,7 +180,18 @@ func (z *Zones) checkLive(ctx context.Context, p publication, records []Record) 
 	if err != nil {
 		return nil, err
 	}
-	check := &zoneCheck{dns: resolver, p: p, ours: cluster.AddressesOf(ctx, resolver, p.Hosts),
-		ipv6: z.Settings.Queue.IPv6}
+	public := publicdns.New(z.Replica, resolver)
+	check := &zoneCheck{dns: public, p: p, ours: cluster.AddressesOf(ctx, public, p.Hosts),
+		ipv6: z.Settings.Queue.IPv6, unchecked: uncheckedHost(ctx, public, cluster.HostNames(p.Hosts))}
 	return check.checkRecords(ctx, records), nil
+}
+
+// uncheckedHost returns the error for the first host of which only this machine's own answer is to be had.
+func uncheckedHost(ctx context.Context, d Lookups, hosts []string) error {
+	for _, host := range hosts {
+		if _, err := d.LookupNetIP(ctx, "ip", host); errors.Is(err, publicdns.ErrUnchecked) {
+			return err
+		}
+	}
+	return nil
 }

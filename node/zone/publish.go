@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/node/publicdns"
 	"trivet/node/control"
 	"trivet/node/health"
 	"trivet/node/internal/dnsprovider"
@@ -250,11 +251,12 @@ func (z *Zones) plan(ctx context.Context, state publishState, replace []string) 
 		return nil, err
 	}
 	p := newPlanner(wanted, state.Owned, replace, resolver)
+	p.public = publicdns.New(z.Replica, resolver)
 	if p.present, p.managed, err = z.readZones(ctx, p.names()); err != nil {
 		return nil, providerError(state.Domain, err)
 	}
 	p.advice.today = surveyOf(state.Domain, p.present)
-	z.readForeignPolicy(ctx, resolver, wanted, &p.advice.today)
+	z.readForeignPolicy(ctx, p.public, wanted, &p.advice.today)
 	if err := p.run(ctx); err != nil {
 		return nil, &storage.Error{Op: op, Kind: storage.KindInvalid, Err: err,
 			Hint: "the plan names the records that can be replaced"}

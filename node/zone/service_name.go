@@ -2,11 +2,13 @@ package zone
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"trivet/internal/feature/failover"
+	"trivet/internal/node/publicdns"
 	"trivet/node/cluster"
 	"trivet/node/health"
 	"trivet/web"
@@ -77,6 +79,8 @@ func checkService(ctx context.Context, c *zoneCheck, _ []Record) (health.Status,
 		}
 	}
 	switch others := without(published, addressTexts(c.ours)); {
+	case c.unchecked != nil && len(lacking)+len(others) > 0:
+		return unanswered(c.unchecked)
 	case slices.Contains(lacking, c.p.Service):
 		return health.Warn, health.Say("service-shared", health.Listed(published))
 	case len(lacking) == len(c.p.Hosts):
@@ -95,7 +99,10 @@ func checkServiceAlias(ctx context.Context, c *zoneCheck, group []Record) (healt
 	if err != nil {
 		return missing(err, health.Warn, health.Say("none"))
 	}
-	service, _ := c.dns.LookupNetIP(ctx, "ip", c.p.Service) // checkService reports an error
+	service, err := c.dns.LookupNetIP(ctx, "ip", c.p.Service) // checkService reports other errors
+	if errors.Is(err, publicdns.ErrUnchecked) {
+		return unanswered(err)
+	}
 	if !slices.Equal(addressTexts(found), addressTexts(service)) {
 		return health.Warn, health.Say("service-bypassed", c.p.Service)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"trivet/internal/node/publicdns"
 	"trivet/node/cluster"
 	"trivet/storage"
 	"trivet/web"
@@ -54,7 +55,7 @@ func (z *Zones) servedPolicy(ctx context.Context, domain string, hosts []cluster
 		// A visitor who hangs up must not make the lookup fail for everybody.
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), surveyTimeout)
 		defer cancel()
-		mx, _ = z.lastMX.lookUp(limited, resolver, domain) // the last answer stands
+		mx, _ = z.lastMX.lookUp(limited, publicdns.New(z.Replica, resolver), domain) // the last answer stands
 	}
 
 	p := publication{Hosts: hosts, Shared: sharedRoute(routes, domain), today: survey{mx: mx.hosts, mxUnknown: !mx.answered}}

@@ -36,7 +36,7 @@ func (c *zoneCheck) smarthostMaySend(
 		addresses, err = []netip.Addr{ip}, nil
 	}
 	if err != nil && !IsNotFound(err) {
-		return health.Warn, health.Say("dns-silent", err)
+		return unanswered(err)
 	}
 	// A smarthost with a private address sends from a different, public one.
 	addresses = slices.DeleteFunc(addresses, func(ip netip.Addr) bool { return ip.IsPrivate() })

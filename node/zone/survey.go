@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"trivet/internal/node/publicdns"
 	"trivet/node/cluster"
 	"trivet/node/internal/dnsprovider"
 )
@@ -50,8 +51,9 @@ func (z *Zones) advice(ctx context.Context, name string) (publication, error) {
 		return p, err
 	}
 
-	today := z.survey(ctx, resolver, p.Domain)
-	z.readForeignPolicy(ctx, resolver, p, &today)
+	public := publicdns.New(z.Replica, resolver)
+	today := z.survey(ctx, public, p.Domain)
+	z.readForeignPolicy(ctx, public, p, &today)
 	p.adapt(ctx, resolver, today)
 	return p, nil
 }

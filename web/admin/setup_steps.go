@@ -103,7 +103,7 @@ func failingRecords(ctx context.Context, wizard wizardChecks, domain string) (ki
 
 	answered = true
 	for _, r := range records {
-		if (r.Purpose != "" || r.Type == "PTR") && r.Found.Key == "finding.dns-silent" {
+		if (r.Purpose != "" || r.Type == "PTR") && (r.Found.Key == "finding.dns-silent" || r.Found.Key == "finding.dns-unchecked") {
 			answered = false
 		}
 

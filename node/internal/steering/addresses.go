@@ -1,11 +1,16 @@
 package steering
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 
+	"trivet/internal/node/publicdns"
 	"trivet/node/cluster"
 	"trivet/node/internal/dnsprovider"
 	"trivet/node/zone"
@@ -15,33 +20,43 @@ import (
 // usualTTL is the TTL of the service name's addresses, in seconds.
 const usualTTL = 60
 
-// nodeAddresses returns the addresses at which clients reach each member, by its ID.
-func (p part) nodeAddresses(ctx context.Context, members []raft.Member) (map[string][]netip.Addr, error) {
+// nodeAddresses returns the addresses at which clients reach each member, by its ID. With
+// [publicdns.ErrUnchecked], it still returns those of the other members.
+func (p part) nodeAddresses(ctx context.Context, members []raft.Member) (_ map[string][]netip.Addr, unchecked error) {
 	hosts, err := p.Hosts(ctx)
 	if err != nil {
 		return nil, err
 	}
+	public := publicdns.New(p.Replica, p.Resolver)
 	all := map[string][]netip.Addr{}
 	for _, h := range hosts {
 		i := slices.IndexFunc(members, func(m raft.Member) bool { return m.ID == h.Node })
 		if i < 0 {
 			continue
 		}
-		if all[h.Node], err = p.addressesOf(ctx, h, members[i]); err != nil {
-			return nil, fmt.Errorf("find the address of node %s: %w", h.Node, err)
+		if all[h.Node], err = p.addressesOf(ctx, public, h, members[i]); err == nil {
+			continue
 		}
+
+		err = fmt.Errorf("find the address of node %s: %w", h.Node, err)
+		if !errors.Is(err, publicdns.ErrUnchecked) {
+			return nil, err
+		}
+		unchecked = cmp.Or(unchecked, err)
 	}
-	return all, nil
+	return all, unchecked
 }
 
 // addressesOf returns a node's public addresses. Behind NAT only its host name tells them, and in a
 // private network its cluster address stands in.
-func (p part) addressesOf(ctx context.Context, h cluster.Host, m raft.Member) ([]netip.Addr, error) {
+func (p part) addressesOf(
+	ctx context.Context, public cluster.AddressLookup, h cluster.Host, m raft.Member,
+) ([]netip.Addr, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	all := slices.Clone(h.Addresses)
 	if !slices.ContainsFunc(all, netip.Addr.Is4) && h.Name != p.ServiceName() {
-		found, err := p.Resolver.LookupNetIP(ctx, "ip4", h.Name)
+		found, err := public.LookupNetIP(ctx, "ip4", h.Name)
 		if err != nil && !zone.IsNotFound(err) && p.Settings.Resolver != "off" {
 			return nil, err
 		}
@@ -50,8 +65,39 @@ func (p part) addressesOf(ctx context.Context, h cluster.Host, m raft.Member) ([
 	if len(all) > 0 {
 		return all, nil
 	}
+
 	ip, err := clusterIP(ctx, m.Address)
+	if ip.IsLoopback() && p.Settings.Resolver == "" && strings.HasPrefix(strings.ToLower(m.Address), h.Name+":") {
+		return nil, fmt.Errorf("%s leads to loopback, as from /etc/hosts: %w", h.Name, publicdns.ErrUnchecked)
+	}
 	return []netip.Addr{ip}, err
+}
+
+// withRemembered completes a result of [part.nodeAddresses] with the addresses that a leader has found
+// before, and stores it for the next time. So failover goes on while the public DNS cannot be asked.
+func (p part) withRemembered(ctx context.Context, found map[string][]netip.Addr, unchecked error) (map[string][]netip.Addr, error) {
+	remembered := map[string][]netip.Addr{}
+	if err := p.LoadSetting(ctx, settingAddresses, &remembered); err != nil {
+		return nil, err
+	}
+
+	var missing error
+	for id, addresses := range found {
+		if len(addresses) == 0 {
+			addresses = remembered[id]
+		}
+		if len(addresses) == 0 {
+			missing = unchecked
+		}
+		found[id] = slices.SortedFunc(slices.Values(addresses), netip.Addr.Compare)
+	}
+
+	if !maps.EqualFunc(found, remembered, slices.Equal) {
+		if err := p.SaveSetting(ctx, settingAddresses, found); err != nil {
+			return nil, err
+		}
+	}
+	return found, missing
 }
 
 // addressSet holds the A and AAAA records of a name.

@@ -3,6 +3,7 @@ package steering
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -10,6 +11,7 @@ import (
 
 	"trivet/egress"
 	"trivet/internal/feature/failover"
+	"trivet/internal/node/publicdns"
 	"trivet/node/control"
 	"trivet/node/health"
 	"trivet/node/replica"
@@ -32,6 +34,7 @@ type survey struct {
 	proxied   []string // the addresses behind the provider's HTTP proxy
 	withdrawn []netip.Addr
 	nodes     map[netip.Addr]raft.Member
+	unchecked error // why nodes lacks an address, or nil
 }
 
 func (p part) dns(ctx context.Context, in failover.DNSRequest) (out failover.DNSStatus, err error) {
@@ -85,6 +88,9 @@ func (p part) survey(ctx context.Context) (s survey, err error) {
 		return s, replica.StorageError(err)
 	}
 	addresses, err := p.nodeAddresses(ctx, members)
+	if errors.Is(err, publicdns.ErrUnchecked) {
+		s.unchecked, err = err, nil
+	}
 	s.nodes = map[netip.Addr]raft.Member{}
 	for _, m := range members {
 		for _, ip := range addresses[m.ID] {
@@ -139,6 +145,9 @@ func (s survey) obstacles() (steps []string) {
 	for _, ip := range s.proxied {
 		steps = append(steps, fmt.Sprintf("the record of %s is proxied, so mail programs cannot connect; "+
 			"set it to \"DNS only\" at the provider", ip))
+	}
+	if s.unchecked != nil { // a strange address may be that node's
+		return append(steps, fmt.Sprintf("%v; %s", s.unchecked, publicdns.Advice))
 	}
 	for _, ip := range s.published {
 		if _, ours := s.nodes[ip]; !ours {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"trivet/internal/feature/failover"
+	"trivet/internal/node/publicdns"
 	"trivet/internal/testkit/knot"
 	"trivet/node/cluster"
 	"trivet/node/config"
@@ -78,6 +79,16 @@ func TestUpdate(t *testing.T) {
 	must(p.update(ctx, map[string]failover.Health{"b": up}, func() (map[string][]netip.Addr, error) {
 		return map[string][]netip.Addr{"b": ips(b)}, nil
 	}))
+	step(up, up, a, b, stranger)
+	step(down, up, b, stranger)
+
+	// While a node's address cannot be checked, it stays owed, and that is a problem.
+	p.update(ctx, map[string]failover.Health{"a": up, "b": up}, func() (map[string][]netip.Addr, error) {
+		return map[string][]netip.Addr{"b": ips(b)}, publicdns.ErrUnchecked
+	})
+	if s, _, err := p.state(ctx); err != nil || s.Problem == "" {
+		t.Errorf("got %+v and %v, want a problem", s, err)
+	}
 	step(up, up, a, b, stranger)
 	step(down, up, b, stranger)
 

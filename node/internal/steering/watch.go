@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature/failover"
+	"trivet/internal/node/publicdns"
 	"trivet/node/clock"
 	"trivet/raft"
 )
@@ -39,10 +40,23 @@ func (p part) watch(ctx context.Context) {
 		if members := w.watched(ctx); members == nil {
 			clear(w.dampers)
 		} else if w.observe(members) || time.Now().After(w.next) {
-			locate := func() (map[string][]netip.Addr, error) { return w.nodeAddresses(ctx, members) }
-			w.schedule(ctx, w.update(ctx, w.verdicts, locate))
+			w.schedule(ctx, w.update(ctx, w.verdicts, w.locatorOf(ctx, members)))
 		}
 	}
+}
+
+// locatorOf returns the locator for one update. With the system's resolver it asks at once, so that the
+// addresses are known before they are needed.
+func (p part) locatorOf(ctx context.Context, members []raft.Member) locator {
+	if p.Settings.Resolver != "" {
+		return func() (map[string][]netip.Addr, error) { return p.nodeAddresses(ctx, members) }
+	}
+
+	found, err := p.nodeAddresses(ctx, members)
+	if err == nil || errors.Is(err, publicdns.ErrUnchecked) {
+		found, err = p.withRemembered(ctx, found, err)
+	}
+	return func() (map[string][]netip.Addr, error) { return found, err }
 }
 
 // watched returns the members, or nil if there is no service name or this node cannot judge them.
@@ -79,7 +93,8 @@ func (w *watcher) schedule(ctx context.Context, err error) {
 	w.next = time.Now().Add(retryBackoff.After(w.failures))
 }
 
-// locator returns the addresses of each node. It may have to ask the DNS.
+// locator returns the addresses of each node. It may have to ask the DNS. With
+// [publicdns.ErrUnchecked], only some are missing.
 type locator func() (map[string][]netip.Addr, error)
 
 // update brings the zone in line with the verdicts, and records the outcome for the doctor. While all
@@ -131,11 +146,22 @@ func (u *zoneUpdate) updateName(ctx context.Context, name string, mayWithdraw bo
 		return err
 	}
 	health, err := u.health()
+	if errors.Is(err, publicdns.ErrUnchecked) { // an unknown address may be a node's, so all stay owed
+		return errors.Join(err, u.steer(ctx, set, slices.Clone(u.state.Withdrawn[name]), health, mayWithdraw))
+	}
 	if err != nil {
 		return err
 	}
 
 	owed := stillOwed(u.state.Withdrawn[name], set.published, health, replacing != "")
+	return u.steer(ctx, set, owed, health, mayWithdraw)
+}
+
+// steer withdraws the addresses of dead nodes from a name, and restores those that are owed to living ones.
+func (u *zoneUpdate) steer(
+	ctx context.Context, set addressSet, owed []netip.Addr, health map[netip.Addr]failover.Health, mayWithdraw bool,
+) error {
+	name := set.name
 	withdraw, restore := failover.Decide(set.published, owed, health)
 	if !mayWithdraw {
 		withdraw = nil

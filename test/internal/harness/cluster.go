@@ -61,6 +61,8 @@ type ClusterOptions struct {
 	Data  func(i int) string // where node i keeps its data; nil: in a folder of temporary files
 	Env   func(i int) []string
 	Flags []string // for serve
+	// SystemDNS is as in [Node].
+	SystemDNS bool
 	// Encrypted reports whether node i has a master key; nil: none has.
 	Encrypted func(i int) bool
 	// RoundTrip is the distance between any two nodes on loopback.
@@ -104,7 +106,7 @@ func (c *Cluster) Add(invite ...string) *Node {
 
 // newNode describes the node at place i.
 func (c *Cluster) newNode(i int) *Node {
-	n := &Node{T: c.T, Binary: c.Options.Binary, Quiet: c.Options.Quiet, Flags: c.Options.Flags,
+	n := &Node{T: c.T, Binary: c.Options.Binary, Quiet: c.Options.Quiet, Flags: c.Options.Flags, SystemDNS: c.Options.SystemDNS,
 		Listen: map[string]string{"smtp": freeport.Addr(c.T), "imap": freeport.Addr(c.T), "http": freeport.Addr(c.T), "cluster": freeport.Addr(c.T)}}
 	if c.Options.Users {
 		n.Listen["submission"], n.Listen["submissions"] = freeport.Addr(c.T), freeport.Addr(c.T)

@@ -39,6 +39,8 @@ type Node struct {
 	Dir    string            // working directory of the process; empty: that of the tests
 	Netns  string            // network namespace to run in; empty: this one
 	Verb   string            // the command that runs it; empty: serve
+	// SystemDNS leaves the setting resolver at its default. It is only for a node in an enclave.
+	SystemDNS bool
 	// KeyFile has the master key with which the node is set up or joins; empty: it is plain.
 	KeyFile string
 	relay   string // at which the other nodes reach it; empty: its listener
@@ -179,7 +181,12 @@ func (n *Node) Launch() {
 		// Other tests stall a process for longer than the default allows, and elections would follow.
 		args = append(args, "--heartbeat", "1s")
 	}
-	cmd := n.Exec(context.Background(), append(args, n.Flags...)...)
+	args = append(args, n.Flags...)
+	if n.SystemDNS {
+		i := slices.Index(args, "--resolver")
+		args = slices.Delete(args, i, i+2)
+	}
+	cmd := n.Exec(context.Background(), args...)
 	cmd.Dir, cmd.Env = n.Dir, append(os.Environ(), n.Env...)
 	n.Log = &bytes.Buffer{}
 	cmd.Stdout = n.Log
