@@ -57,7 +57,7 @@ func joinedText(w io.Writer, j cluster.JoinResult, dataFlag string) {
 		fmt.Fprintf(w, "warning: %s\n", warning)
 	}
 
-	fmt.Fprintf(w, "\nThen run: trivet serve%s\n\n", dataFlag)
+	fmt.Fprintf(w, "\n%s\n\n", thenStart(dataFlag))
 	fmt.Fprintf(w, "It catches up with the others by itself; 'trivet cluster status%s' shows its "+
 		"progress.\n", dataFlag)
 	fmt.Fprintf(w, "'trivet domain check DOMAIN%s' then lists the DNS records to add.\n", dataFlag)

@@ -92,8 +92,8 @@ func recoveredText(w io.Writer, r node.Recovered, dataFlag string) {
 	}
 
 	fmt.Fprintf(w,
-		"%s is a cluster of its own, with everything up to change %d\nThen run: trivet serve%s\n",
-		r.Node, r.AppliedIndex, dataFlag)
+		"%s is a cluster of its own, with everything up to change %d\n%s\n",
+		r.Node, r.AppliedIndex, thenStart(dataFlag))
 	for _, note := range r.Notes {
 		fmt.Fprintln(w, note)
 	}

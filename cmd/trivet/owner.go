@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"trivet/internal/base/portuser"
 	"trivet/internal/storage/owner"
 	"trivet/node/control"
 	"trivet/node/datadir"
@@ -131,11 +132,11 @@ func (c nodeCommands) explainDenial(err error) error {
 		err, user, c.Dir)
 }
 
-// explainStopped extends a "node is not running" error with the files whose ownership keeps the
-// node from starting.
+// explainStopped extends a "node is not running" error with what keeps the node from starting: the
+// ownership of files, and other programs on its ports.
 func (c nodeCommands) explainStopped(err error) error {
 	if errors.Is(err, control.ErrNotRunning) {
-		return errors.Join(err, c.checkOwners())
+		return errors.Join(err, c.checkOwners(), c.checkPorts(portuser.All()))
 	}
 	return err
 }

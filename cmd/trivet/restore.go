@@ -61,9 +61,7 @@ func (r restoreResult) text(w io.Writer, dataFlag string) {
 	fmt.Fprintf(w,
 		"\nScheduled backups are off until you run 'trivet backup schedule DEST%s%s'.\n",
 		continuous, dataFlag)
-	fmt.Fprintf(w,
-		"The nodes that had this state before must not run any more. Then run: trivet serve%s\n",
-		dataFlag)
+	fmt.Fprintln(w, "The nodes that had this state before must not run any more.", thenStart(dataFlag))
 	fmt.Fprintf(w, "Other nodes join with empty data directories: trivet cluster invite%s\n", dataFlag)
 }
 

@@ -172,6 +172,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	nodeCommands{c}.withKeys(root)
 	withStartSettings(root)
 	nodeCommands{c}.runAsOwner(root)
+	nodeCommands{c}.warnOfTakenPorts(root)
 
 	cli.PageLists(root)
 	unifyVerbs(root)

@@ -108,6 +108,14 @@ func (i installation) shortText(w io.Writer, dataFlag string) {
 	i.printPassword(w)
 }
 
+// thenStart advises to start a node. One that needs no --data is usually that of a service or a container.
+func thenStart(dataFlag string) string {
+	if dataFlag == "" {
+		return "Then start the service, or run: trivet serve"
+	}
+	return "Then run: trivet serve" + dataFlag
+}
+
 // fullText is for a pipe or a file. Scripts read it, so it stays as it was released.
 func (i installation) fullText(w io.Writer, dataFlag string) {
 	fmt.Fprintf(w, "%s is set up for %s; its administrator is %s\n", i.Data, i.Domain, i.Address)

@@ -105,7 +105,7 @@ func (m ListenMap) Open(fallback bool) (Listeners, error) {
 		}
 		if err != nil {
 			opened.Close()
-			return nil, fmt.Errorf("open %s on %s: %w%s", name, address, err, listenHint(name, err))
+			return nil, fmt.Errorf("open %s on %s: %w%s", name, address, err, listenHint(name, address, err))
 		}
 		opened[name] = l
 	}
@@ -140,11 +140,14 @@ func isAt(l net.Listener, address string) bool {
 	return has.IP.Equal(wanted.IP)
 }
 
-func listenHint(name string, err error) string {
+func listenHint(name, address string, err error) string {
 	switch {
 	case errors.Is(err, syscall.EACCES):
 		return "; ports below 1024 need root or CAP_NET_BIND_SERVICE: choose another with " +
 			"--listen " + name + "=:PORT"
+	case errors.Is(err, syscall.EADDRINUSE) && strings.HasSuffix(address, ":25"):
+		return "; another program has it, and mail arrives only on this port: stop or remove the other " +
+			"mail server, which 'trivet doctor' names"
 	case errors.Is(err, syscall.EADDRINUSE):
 		return "; another program has it: choose another with --listen " + name +
 			"=HOST:PORT, or port 0 for a free one"

@@ -91,6 +91,9 @@ func (c *Client) unreachable(err error) error {
 	if err := c.dir.CheckSetUp(); err != nil {
 		return err
 	}
+	if c.dir == datadir.Default {
+		return fmt.Errorf("%w on %s; start the service, or run 'trivet serve'", ErrNotRunning, c.dir)
+	}
 	return fmt.Errorf("%w on %s; start it with 'trivet serve%s'", ErrNotRunning, c.dir,
 		c.dir.Flag())
 }
