@@ -26,6 +26,8 @@ type Server struct {
 	Hostname  func() string
 	// Outside returns the policy sendmail-outside.
 	Outside func() string
+	// Ready, if set, returns why the node cannot store a message now. The caller then waits.
+	Ready func() error
 
 	mu    sync.Mutex
 	users map[uint32]*usage
@@ -61,6 +63,13 @@ func (s *Server) Serve(ctx context.Context, l *net.UnixListener) error {
 		}
 
 		_ = conn.SetDeadline(time.Now().Add(timeout)) // an open connection takes it
+		if s.Ready != nil {
+			if err := s.Ready(); err != nil {
+				answer(conn, Result{Status: exitTemporary, Text: "the message was not sent: " + err.Error(), Busy: true})
+				continue
+			}
+		}
+
 		uid, err := peerOf(conn)
 		if err != nil || !s.enter(uid) {
 			answer(conn, Result{exitTemporary, "the message was not sent: too many are being sent at once", true})

@@ -41,7 +41,7 @@ func Command(c *cli.Invocation) *cobra.Command {
 			return err
 		}
 
-		result := sendmail.Send(cmd.Context(), cmp.Or(call.Dir, string(c.Dir)), call.Envelope, content)
+		result := sendmail.SendPatiently(cmd.Context(), cmp.Or(call.Dir, string(c.Dir)), call.Envelope, content)
 		if result.Status != 0 {
 			return result
 		}

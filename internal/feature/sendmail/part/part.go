@@ -26,12 +26,16 @@ type entrance struct {
 func Feature(r *replica.Replica, submitter func() *submit.Service) feature.Part {
 	e := &entrance{dir: string(r.Dir), server: &sendmail.Server{Store: r.Store, Submitter: submitter, Hostname: r.Hostname,
 		Outside: func() string { return string(r.Effective().SendmailOutside) }}}
+	e.server.Ready = func() error { return r.Raft.Ready() }
 
 	return feature.Part{
-		Name:     "sendmail",
-		Jobs:     feature.Loop("take mail from sendmail", work.Internal, e.run),
-		Findings: []feature.Check{{Topic: health.Network, Scope: feature.Machine, Run: e.check}},
-		None:     feature.Operations | feature.Pages,
+		Name: "sendmail",
+		Jobs: feature.Loop("take mail from sendmail", work.Internal, e.run),
+		Findings: []feature.Check{
+			{Topic: health.Network, Scope: feature.Machine, Run: e.check},
+			{Topic: health.Setup, Scope: feature.Machine, Run: checkLink(r)},
+		},
+		None: feature.Operations | feature.Pages,
 	}
 }
 
