@@ -57,7 +57,7 @@ install: ## after build: install the binary below PREFIX, with a systemd service
 	sed 's,@BINARY@,$(PREFIX)/bin/trivet,' cmd/trivet/dist/trivet.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/trivet.service
 	install -Dm644 cmd/trivet/dist/sysusers.conf $(DESTDIR)$(PREFIX)/lib/sysusers.d/trivet.conf
 	install -Dm644 cmd/trivet/dist/tmpfiles.conf $(DESTDIR)$(PREFIX)/lib/tmpfiles.d/trivet.conf
-	@echo 'Next: docs/howto/installation.md. The service writes only into /var/lib/trivet; "Let it write elsewhere" there is for backups into a folder.'
+	@echo 'Next: docs/howto/installation.md. The service writes only into /var/lib/trivet and /var/backups/trivet; "Let it write elsewhere" there is for other folders.'
 
 package: check-go ## make archives, .deb, .rpm and an OCI image for amd64 and arm64 in bin/package
 	rm -rf bin/package
