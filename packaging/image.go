@@ -15,6 +15,9 @@ import (
 // imageUser is the UID that runs in the container: the nonroot user of distroless images.
 const imageUser = 65532
 
+// imageName is what the image is called after loading, as in the Compose files.
+const imageName = "localhost/trivet"
+
 var schema = specs.Versioned{SchemaVersion: 2}
 
 // These types add Docker's health check to OCI's configuration of an image.
@@ -33,6 +36,13 @@ type (
 	}
 )
 
+// savedImage is an entry of manifest.json. Docker's classic image store reads that file instead of the index.
+type savedImage struct {
+	Config   string
+	RepoTags []string
+	Layers   []string
+}
+
 // runConfig says how the image runs; the Dockerfile repeats it.
 var runConfig = dockerConfig{
 	ImageConfig: oci.ImageConfig{
@@ -49,19 +59,35 @@ var runConfig = dockerConfig{
 	},
 }
 
-// writeImage writes an OCI image layout as a tar file, with one tag for all architectures.
+// writeImage writes an OCI image layout as a tar file, with one tag for all architectures. Docker's
+// classic image store has no such tags: there the first architecture is "latest", and each other one has
+// its name as the tag.
 func (r *release) writeImage() error {
 	layout := tree{}
 	all := oci.Index{Versioned: schema, MediaType: oci.MediaTypeImageIndex}
-	for _, arch := range r.archs {
+	var saved []savedImage
+	for i, arch := range r.archs {
 		manifest, err := r.addImage(layout, arch)
 		if err != nil {
 			return err
 		}
-		all.Manifests = append(all.Manifests, manifest)
+
+		descriptor := addBlob(layout, manifest.MediaType, encode(manifest))
+		descriptor.Platform = &oci.Platform{OS: "linux", Architecture: arch}
+		all.Manifests = append(all.Manifests, descriptor)
+
+		tag := arch
+		if i == 0 {
+			tag = "latest"
+		}
+		saved = append(saved, savedImage{Config: blobPath(manifest.Config.Digest), RepoTags: []string{imageName + ":" + tag},
+			Layers: []string{blobPath(manifest.Layers[0].Digest)}})
 	}
+	layout["manifest.json"] = file{mode: 0o644, data: encode(saved)}
+
 	tagged := addBlob(layout, all.MediaType, encode(all))
-	tagged.Annotations = map[string]string{oci.AnnotationRefName: "trivet:" + r.version}
+	tagged.Annotations = map[string]string{oci.AnnotationRefName: "trivet:" + r.version,
+		"io.containerd.image.name": imageName + ":latest"} // for Podman, and Docker's newer image store
 	layout[oci.ImageIndexFile] = file{mode: 0o644,
 		data: encode(oci.Index{Versioned: schema, Manifests: []oci.Descriptor{tagged}})}
 	layout[oci.ImageLayoutFile] = file{mode: 0o644,
@@ -107,10 +133,10 @@ func (r *release) writeImageParts(binaryFile string) error {
 	return errors.Join(r.write("root.tar", root), r.write("config.json", encode(runConfig)))
 }
 
-func (r *release) addImage(layout tree, arch string) (oci.Descriptor, error) {
+func (r *release) addImage(layout tree, arch string) (oci.Manifest, error) {
 	root, err := r.imageRoot(r.binaries[arch])
 	if err != nil {
-		return oci.Descriptor{}, err
+		return oci.Manifest{}, err
 	}
 
 	image := dockerImage{Config: runConfig}
@@ -120,17 +146,17 @@ func (r *release) addImage(layout tree, arch string) (oci.Descriptor, error) {
 	image.Config.Labels = map[string]string{oci.AnnotationDescription: description,
 		oci.AnnotationVersion: r.version, oci.AnnotationRevision: r.revision}
 
-	manifest := addBlob(layout, oci.MediaTypeImageManifest, encode(oci.Manifest{Versioned: schema,
+	return oci.Manifest{Versioned: schema,
 		MediaType: oci.MediaTypeImageManifest,
 		Config:    addBlob(layout, oci.MediaTypeImageConfig, encode(image)),
-		Layers:    []oci.Descriptor{addBlob(layout, oci.MediaTypeImageLayerGzip, gzipped(root))}}))
-	manifest.Platform = &image.Platform
-	return manifest, nil
+		Layers:    []oci.Descriptor{addBlob(layout, oci.MediaTypeImageLayerGzip, gzipped(root))}}, nil
 }
+
+func blobPath(sum digest.Digest) string { return "blobs/sha256/" + sum.Encoded() }
 
 func addBlob(layout tree, mediaType string, data []byte) oci.Descriptor {
 	sum := digest.FromBytes(data)
-	layout["blobs/sha256/"+sum.Encoded()] = file{mode: 0o644, data: data}
+	layout[blobPath(sum)] = file{mode: 0o644, data: data}
 	return oci.Descriptor{MediaType: mediaType, Digest: sum, Size: int64(len(data))}
 }
 

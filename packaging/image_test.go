@@ -24,3 +24,15 @@ func TestDockerfileRunsLikeTheImage(t *testing.T) {
 		t.Errorf("the Dockerfile is\n%s\nwant it to end with%s", text, want)
 	}
 }
+
+func TestImageHasDockersManifest(t *testing.T) {
+	needPrograms(t, "skopeo")
+	r := smallRelease(t)
+	if err := r.writeImage(); err != nil {
+		t.Fatal(err)
+	}
+
+	shell(t, r.out, `for image in latest=amd64 arm64=arm64; do
+		test $(skopeo inspect -f '{{.Architecture}}' docker-archive:trivet-1.2.3.oci.tar:localhost/trivet:${image%=*}) = ${image#*=}
+	done`)
+}
