@@ -5,7 +5,7 @@ RELEASED_STAGES := $(addprefix released-,main $(AREAS) $(MORE_STAGES))
 
 # The stages of `make test-release`. Each is a target that runs alone; keep it under 30 minutes.
 RELEASE_STAGES := $(MORE_STAGES) $(RELEASED_STAGES) test-race-all \
-	upgrades meaning test-package reproducible vet-darwin \
+	upgrades meaning test-package machine machine-docker reproducible vet-darwin \
 	sqltools davclients samba packages workerd \
 	models delivery postfix schedules sqlforms sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
 	nemesis-mail nemesis-sql nemesis-outbox failover-haproxy failover-keepalived failover-dns \
@@ -64,6 +64,11 @@ test-package: ## install each package for amd64 and arm64 into an empty root, an
 reproducible: ## build the packages again from another directory with an empty cache, and compare them
 test-package reproducible:
 	$(VERBOSE) $(PACKAGING_TEST) -run $(call exactly,$(call deferred,$@,3))
+
+machine: build ## on a virtual Debian: follow the quickstart, install mail, reboot, and upgrade from the last release (needs root)
+machine-docker: build ## on a virtual Debian: load the image, and run the Compose files for one and three nodes under Docker (needs root)
+machine machine-docker:
+	TRIVET_UPGRADE_FROM=$(RELEASE) $(LONG) $(DEFERRED_HERE)
 
 SEEDED = $(call packages_with,internal/testkit/seeds"|pgregory.net/rapid")
 

@@ -15,7 +15,8 @@ func TestWorkflows(t *testing.T) {
 		t.Fatal("found no workflows")
 	}
 
-	scripts := []string{"../../packaging/build", "../../packaging/check-go", "../../packaging/publish", "../../packaging/stamp"}
+	scripts := []string{"../../packaging/build", "../../packaging/check-go", "../../packaging/publish", "../../packaging/stamp",
+		"../cluster/testdata/guest/build"}
 	for linter, files := range map[string][]string{"actionlint": workflows, "shellcheck": scripts} {
 		t.Run(linter, func(t *testing.T) {
 			if out, err := need.Command(t, linter, files...).CombinedOutput(); err != nil {
