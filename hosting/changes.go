@@ -40,6 +40,7 @@ func Changes(ctx context.Context, store *storage.Store) ([]Change, error) {
 			}
 			report("withheld", d.withheld, d.Refusal == nil)
 			report("unguarded", d.formerlyGuarded(ctx, store, site, e), false)
+			report("form-recipient", d.formsWithoutRecipient(ctx, store), false)
 			report("host-redirects", d.redirectedHosts(e), true)
 			if required := d.requiresLogin(site, e); required || d.App != "" {
 				report("wildcard-login", wildcardsWithoutLogin(catalogue, e), !required)
@@ -47,6 +48,16 @@ func Changes(ctx context.Context, store *storage.Store) ([]Change, error) {
 		}
 	}
 	return all, nil
+}
+
+// formsWithoutRecipient returns the forms whose address leads to nobody, each with that address.
+func (d *Deployment) formsWithoutRecipient(ctx context.Context, store *storage.Store) (forms []string) {
+	for _, f := range d.Config.Forms {
+		if to, err := store.Resolve(ctx, f.Mail); err == nil && !to.Known() {
+			forms = append(forms, f.Path+" ("+f.Mail+")")
+		}
+	}
+	return forms
 }
 
 // formerlyGuarded returns the files that bypass the application only since a deployment of the

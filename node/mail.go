@@ -49,3 +49,10 @@ func (get lateSubmitter) Send(ctx context.Context, r submit.Request) error {
 	}
 	return submit.ErrStarting
 }
+
+func (get lateSubmitter) SendOwn(ctx context.Context, o submit.Own) error {
+	if s := get(); s != nil {
+		return s.SendOwn(ctx, o)
+	}
+	return submit.ErrStarting
+}

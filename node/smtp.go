@@ -5,12 +5,10 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/mail/submit"
+	"trivet/internal/node/entrance"
 	"trivet/node/config"
 	"trivet/smtp"
 )
-
-// settingSRSKey names the shared secret of the Sender Rewriting Scheme.
-const settingSRSKey = "srs.key"
 
 // smtpConfig returns the configuration that the inbound and submission servers share.
 func (n *Node) smtpConfig() smtp.Config {
@@ -25,7 +23,7 @@ func (n *Node) smtpConfig() smtp.Config {
 		Refused:       n.journal.NoteRefusal,
 		Healthy:       n.Healthy,
 		Clock:         n.Now,
-		SRSKey:        n.Secret(settingSRSKey),
+		SRSKey:        n.Secret(entrance.SRSKey),
 		Node:          n.ID(),
 		SpoolDir:      n.Dir.Path("local/spool"),
 		Guard:         n.guard,

@@ -111,7 +111,7 @@ func (s *Service) returnHeld(ctx context.Context, author storage.Account, h subm
 	defer content.Close()
 	reply := fmt.Sprintf("%d %s %s", reason.Code, reason.Status(), reason.Text)
 	return s.submissions.Release(ctx, h.Trace, reply, []storage.Delivery{{Content: content, Received: s.now(),
-		Recipients: []int64{author.ID}, Trail: &storage.Trail{ID: h.Trace + "-notice"},
+		Recipients: []int64{author.ID}, Trail: &storage.Trail{ID: h.Trace + "-notice"}, Unforwardable: true,
 		Overflow: &queue.Overflow{Always: true, Silent: true}}})
 }
 

@@ -1,21 +1,33 @@
 package mail
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"fmt"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/notice"
+	"trivet/internal/mail/submit"
 	"trivet/storage"
 	"trivet/storage/message"
-	"trivet/storage/queue"
 )
 
-// A deliverer stores a repeated notice once, and queues a notice for a full mailbox. The store of a
-// program that embeds the webmail may lack the method.
-type deliverer interface {
-	Deliver(ctx context.Context, d storage.Delivery) (storage.Delivered, error)
+// ownSender is a [Sender] that also takes the server's own mail.
+type ownSender interface {
+	SendOwn(ctx context.Context, o submit.Own) error
+}
+
+// ownSender returns nil for a program that embeds the webmail with a store that cannot deliver.
+func (s *Service) ownSender() ownSender {
+	if sender, ok := s.sender.(ownSender); ok {
+		return sender
+	}
+	if store, ok := s.store.(submit.BasicStore); ok {
+		return submit.ForOwnMail(store, submit.Config{Logger: s.log, Clock: s.now})
+	}
+	return nil
 }
 
 // refuse ends the attempts to send. It tells the author first, so that a crash loses no notice.
@@ -95,25 +107,24 @@ func (d *dispatch) subject(ctx context.Context) (string, error) {
 	return message.DecodeHeader(draft.ParseEnvelope().Subject), nil
 }
 
-// notify puts the notice about the entry into the author's inbox.
+// notify sends the author the notice about the entry.
 func (d *dispatch) notify(ctx context.Context, subject, text string) error {
 	s, o := d.author.service, d.entry
 	id := sha256.Sum256(fmt.Append(nil, "unsent ", o.ID, o.Mailbox, o.UID, o.Due.UnixMilli()))
 	m := notice.Compose(id, s.now(), d.author.Account.Address, subject, compose.Text(text))
-	store, ok := s.store.(deliverer)
-	if !ok {
+	sender := s.ownSender()
+	if sender == nil {
 		return d.author.appendToInbox(ctx, m)
 	}
 
-	content, err := s.Prepare(ctx, m.Write)
+	raw, err := m.Bytes()
 	if err != nil {
 		return err
 	}
-	defer content.Close()
 
-	_, err = store.Deliver(ctx, storage.Delivery{Transaction: id, Content: content, Received: m.Date,
-		Recipients: []int64{o.Account}, Overflow: &queue.Overflow{Always: true, Silent: true}})
-	return err
+	address := d.author.Account.Address
+	return sender.SendOwn(ctx, submit.Own{Kind: submit.MailboxNotice, ID: id, To: address, Text: bytes.NewReader(raw),
+		Domain: textutil.DomainOf(address), Trail: storage.Trail{Via: "notice"}})
 }
 
 func (u *User) appendToInbox(ctx context.Context, m *compose.Message) error {

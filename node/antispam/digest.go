@@ -193,6 +193,8 @@ func (s *Service) deliverDigest(
 		Content:     content,
 		Received:    now,
 		Recipients:  []int64{c.Account},
+
+		Unforwardable: true, // its links need no login
 	})
 	return err
 }

@@ -21,11 +21,17 @@ func (d *Directory) removing(
 	remove func(context.Context, string) error,
 ) func(context.Context, control.Named) (control.Removed, error) {
 	return func(ctx context.Context, in control.Named) (control.Removed, error) {
+		forms, formsErr := d.workingForms(ctx)
 		mentions, err := d.mentions(ctx, in.Name)
-		if err == nil {
+		if err = cmp.Or(err, formsErr); err == nil {
 			err = remove(ctx, in.Name)
 		}
-		return control.Removed{Removed: in.Name, Mentions: mentions}, err
+
+		out := control.Removed{Removed: in.Name, Mentions: mentions}
+		if err == nil {
+			addLosses(&out, d.strandedForms(ctx, forms))
+		}
+		return out, err
 	}
 }
 
@@ -59,7 +65,7 @@ func (d *Directory) removeAccount(ctx context.Context, in control.Named) (out co
 func addLosses(out *control.Removed, lost []string) {
 	if len(lost) > 0 {
 		out.Mentions = cmp.Or(out.Mentions, &control.Mentions{Cleared: []string{}, Remaining: []string{}})
-		out.Mentions.Lost = lost
+		out.Mentions.Lost = append(out.Mentions.Lost, lost...)
 	}
 }
 

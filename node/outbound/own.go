@@ -1,6 +1,7 @@
 package outbound
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -13,9 +14,10 @@ import (
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/notice"
 	"trivet/internal/mail/submit"
+	"trivet/internal/node/entrance"
+	"trivet/node/journal"
 	"trivet/spf/dkim"
 	"trivet/storage"
-	"trivet/storage/queue"
 	"trivet/web"
 )
 
@@ -83,36 +85,8 @@ func (s *Sender) Sign(ctx context.Context, domain string, message []byte) (strin
 // QueueOwn delivers or queues a message that this server generated. It returns KindNotFound if to
 // is a local address without recipients.
 func (s *Sender) QueueOwn(ctx context.Context, id [sha256.Size]byte, to, text string) error {
-	resolved, err := s.Store.Resolve(ctx, to)
-	if err != nil {
-		return err
-	}
-	accounts, elsewhere := resolved.Destinations()
-	if !resolved.Local {
-		elsewhere = []string{to}
-	}
-	if len(accounts)+len(elsewhere) == 0 {
-		return &storage.Error{Op: "mail " + to, Kind: storage.KindNotFound,
-			Hint: "it is no account, alias or group with members"}
-	}
-	d := storage.Delivery{Transaction: id, Received: s.Now(), Route: resolved.Route,
-		Overflow: &queue.Overflow{Always: true}}
-	for _, a := range accounts {
-		d.Recipients = append(d.Recipients, a.ID)
-	}
-	if len(elsewhere) > 0 {
-		d.Outbound = &storage.Outbound{}
-	}
-	for _, address := range elsewhere {
-		d.Outbound.Recipients = append(d.Outbound.Recipients,
-			storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever})
-	}
-	if d.Content, err = s.Store.Prepare(ctx, strings.NewReader(text)); err != nil {
-		return err
-	}
-	defer d.Content.Close()
-	_, err = s.Store.Deliver(ctx, d)
-	return err
+	return entrance.New(s.Replica).SendOwn(ctx, submit.Own{Kind: submit.Notice, ID: id, To: to, Text: strings.NewReader(text),
+		Trail: storage.Trail{Via: "notice"}})
 }
 
 // Reader returns a visit that translates the texts of the web pages into an account's language.
@@ -134,14 +108,38 @@ func (s *Sender) Notify(ctx context.Context, occasion, to, subject, text string)
 	return s.QueueOwn(ctx, id, to, signatures+string(raw))
 }
 
-// QueueText queues a text from the postmaster of a hosted domain.
+// QueueText queues a text from the postmaster of a hosted domain. It may have a login link: no rule forwards
+// it, and if it fails, an administrator gets a report without the text.
 func (s *Sender) QueueText(ctx context.Context, domain, to, subject, text string) error {
 	id := submit.NewID() + "@" + domain
 	message, err := s.signedNotice(ctx, "postmaster@"+domain, to, subject, text, id)
 	if err != nil {
 		return err
 	}
-	return s.QueueOwn(ctx, sha256.Sum256([]byte(id)), to, message)
+
+	sender, err := s.administratorFor(ctx, domain)
+	if err != nil {
+		return err
+	}
+	return entrance.New(s.Replica).SendOwn(ctx, submit.Own{Kind: submit.LoginLink, ID: sha256.Sum256([]byte(id)), To: to,
+		Text: strings.NewReader(message), Trail: storage.Trail{Sender: sender, Via: "invitation"}})
+}
+
+// administratorFor returns the address of the account that makes a change, or else of an administrator,
+// preferably in a domain. Without any, it returns that of the domain's postmaster.
+func (s *Sender) administratorFor(ctx context.Context, domain string) (string, error) {
+	if actor, err := s.Store.AccountByAddress(ctx, journal.Actor(ctx)); err == nil && !actor.Service {
+		return actor.Address, nil
+	}
+
+	all, err := s.Store.People.Administrators(ctx)
+	if err != nil {
+		return "", err
+	}
+	if i := slices.IndexFunc(all, func(address string) bool { return DomainPart(address) == domain }); i >= 0 {
+		return all[i], nil
+	}
+	return cmp.Or(cmp.Or(all...), "postmaster@"+domain), nil
 }
 
 // SendUrgent sends a text message from this server. Remote recipients are contacted directly,

@@ -15,6 +15,7 @@ import (
 	"trivet/internal/feature"
 	"trivet/internal/feature/gate"
 	"trivet/internal/mail/envelope"
+	"trivet/internal/node/entrance"
 	"trivet/internal/node/publicdns"
 	"trivet/node/clock"
 	"trivet/node/config"
@@ -111,6 +112,7 @@ func (s *Sender) Run(ctx context.Context, receiving smtp.Config) {
 		Token:        s.routeToken,
 
 		KeeperAddress: envelope.SRS{Key: receiving.SRSKey, Now: s.Now}.KeeperAddress,
+		Submitter:     entrance.New(s.Replica),
 	})
 	s.sending.Store(q)
 	watching, stop := context.WithCancel(ctx)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/internal/mail/submit"
+	"trivet/internal/node/entrance"
 	"trivet/node/zone"
 	"trivet/spf/dkim"
 	"trivet/storage"
@@ -19,9 +20,7 @@ import (
 
 // LeaveByLink reports whether remote list members can unsubscribe by link. That needs a feature
 // level at which every node serves the page, and an HTTPS listener.
-func (s *Sender) LeaveByLink() bool {
-	return s.Store.Level() >= storage.GroupLinkLevel && s.LinkHost() != ""
-}
+func (s *Sender) LeaveByLink() bool { return entrance.UnsubscribeLinks(s.Replica) }
 
 // maxLeaveLink is the maximum length of an unsubscribe link, in bytes. A header line is limited to
 // 998.

@@ -17,6 +17,7 @@ import (
 	"trivet/hosting/rules"
 	"trivet/hosting/sitelog"
 	"trivet/internal/feature/sqlmail"
+	"trivet/internal/node/entrance"
 	"trivet/node/antispam"
 	"trivet/node/outbound"
 	"trivet/node/replica"
@@ -153,7 +154,7 @@ func (s *forms) submit(
 	if err != nil {
 		return forVisitor(err)
 	}
-	if err := s.deliver(ctx, m, f.Mail+" "+mark); err != nil {
+	if err := entrance.New(s.Replica).SendOwn(ctx, m.once(f.Mail+" "+mark)); err != nil {
 		return err
 	}
 	if err := table.Sent(ctx, mark); err != nil {

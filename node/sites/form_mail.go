@@ -7,35 +7,23 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
-	"slices"
 	"strings"
 
 	"trivet/hosting"
 	"trivet/hosting/rules"
 	"trivet/internal/feature/sqlmail"
-	"trivet/internal/mail/held"
-	"trivet/internal/mail/route"
 	"trivet/internal/mail/submit"
 	"trivet/node/control"
 	"trivet/node/outbound"
-	"trivet/smtp"
 	"trivet/spam"
 	"trivet/storage"
 	"trivet/storage/message"
-	"trivet/storage/queue"
 )
 
 // formMail is a submission's mail and its spam verdicts.
 type formMail struct {
-	text     []byte
-	domain   string
-	route    route.Route
-	accounts []storage.Account
-	remote   []storage.OutboundRecipient
-	verdicts []spam.Verdict
-	junk     bool // junk for every recipient
-	trail    storage.Trail
+	submit.Own
+	junk bool // for every recipient
 }
 
 // recipients resolves a form's mail address. It must be local, so that a site cannot relay mail; an
@@ -75,27 +63,46 @@ func domainOf(f sqlmail.Form) string {
 	return strings.ToLower(cmp.Or(outbound.DomainPart(f.Mail), f.Host))
 }
 
+// destination returns who gets a form's mail, and at which address. If its recipient is gone or refuses it
+// since the deployment, that is the postmaster, or else an administrator.
+func (s *forms) destination(ctx context.Context, f sqlmail.Form) (address string, to storage.Recipient, _ error) {
+	administrators, err := s.Store.People.Administrators(ctx)
+	if err != nil {
+		return "", to, err
+	}
+
+	for i, address := range append([]string{f.Mail, "postmaster@" + domainOf(f)}, administrators...) {
+		to, err = s.recipients(ctx, &rules.Form{Path: f.Path, Mail: address}, f.Trusted || i > 0)
+		if err != nil && storage.KindOf(err) != storage.KindInvalid {
+			return "", to, err
+		}
+		if accounts, remote := to.Destinations(); err == nil && (address == "" || len(accounts)+len(remote) > 0) {
+			return address, to, nil
+		}
+	}
+	return "", to, control.Invalid("form "+f.Path, "neither %.100q nor the postmaster gets mail; see 'trivet doctor'", f.Mail)
+}
+
 // judge runs the spam filter on the mail of a form, even if it has no recipient.
 func (s *forms) judge(
 	ctx context.Context, f sqlmail.Form, trace string, text []byte,
 ) (*formMail, error) {
-	to, err := s.recipients(ctx, &rules.Form{Path: f.Path, Mail: f.Mail}, f.Trusted)
+	address, to, err := s.destination(ctx, f)
 	if err != nil {
 		return nil, err
 	}
-	accounts, remote := to.Destinations()
-	m := &formMail{text: text, domain: domainOf(f), route: to.Route,
-		accounts: accounts, remote: reportedToPostmaster(remote),
-		trail: storage.Trail{ID: trace, Node: s.ID(), Remote: f.Client,
-			Via: "form " + f.Host + f.Path}}
 	if text == nil {
 		return nil, fmt.Errorf("the form %s has the invalid mail address %q", f.Path, f.Mail)
 	}
-	if m.verdicts, err = s.verdicts(ctx, m); err != nil {
+
+	m := &formMail{Own: submit.Own{Kind: submit.Form, To: address, Target: &to, Text: bytes.NewReader(text), Domain: domainOf(f),
+		Trail: storage.Trail{ID: trace, Remote: f.Client, Via: "form " + f.Host + f.Path}}}
+	if m.Verdicts, err = s.verdicts(ctx, to, trace, text); err != nil {
 		return nil, err
 	}
+
 	mildest := spam.Reject
-	for _, verdict := range m.verdicts {
+	for _, verdict := range m.Verdicts {
 		mildest = min(mildest, verdict.Action)
 	}
 	m.junk = mildest == spam.Junk
@@ -111,81 +118,22 @@ func (s *forms) judge(
 // verdicts runs the spam filter on content alone: visitors' addresses are on dial-up block lists,
 // and a visitor cannot answer greylisting or a challenge. No author is given, so one spammer cannot
 // spoil a shared reputation.
-func (s *forms) verdicts(ctx context.Context, m *formMail) ([]spam.Verdict, error) {
-	structure, err := message.ScanParts(bytes.NewReader(m.text))
+func (s *forms) verdicts(ctx context.Context, to storage.Recipient, trace string, text []byte) ([]spam.Verdict, error) {
+	structure, err := message.ScanParts(bytes.NewReader(text))
 	if err != nil {
 		return nil, err
 	}
-	header := m.text[:structure.HeaderSize]
-	asked := &spam.Message{Header: header, Structure: structure, Raw: bytes.NewReader(m.text),
-		ID: m.trail.ID, Received: s.Now(), Trial: true, Recipients: submit.Forwarders(m.route, m.remote)}
-	for _, a := range m.accounts {
-		to := spam.Recipient{Account: a.ID, Address: a.Address}
-		if !slices.Contains(asked.Recipients, to) {
-			asked.Recipients = append(asked.Recipients, to)
-		}
-	}
 
+	asked := &spam.Message{Header: text[:structure.HeaderSize], Structure: structure, Raw: bytes.NewReader(text),
+		ID: trace, Received: s.Now(), Trial: true, Recipients: submit.Judged(to)}
 	if len(asked.Recipients) == 0 {
 		asked.Recipients = append(asked.Recipients, spam.Recipient{})
 	}
 	return s.spam.Filter.Judge(ctx, asked), nil
 }
 
-// deliver delivers the mail, at most once per key.
-func (s *forms) deliver(ctx context.Context, m *formMail, key string) error {
-	all, err := s.deliveries(ctx, m, key)
-	for _, d := range all {
-		_, err = s.Store.Deliver(ctx, d)
-		d.Content.Close()
-	}
-	return err
-}
-
-// deliveries returns the delivery of the mail, if anybody gets it. Junk is filed as junk and is held
-// for remote recipients.
-func (s *forms) deliveries(ctx context.Context, m *formMail, key string) (_ []storage.Delivery, err error) {
-	d := storage.Delivery{Transaction: sha256.Sum256([]byte("form " + key)), Received: s.Now(), Route: m.route,
-		Trail: &m.trail, Verdicts: smtp.KeptVerdicts(m.verdicts), Overflow: &queue.Overflow{}}
-	for _, a := range m.accounts {
-		d.Recipients = append(d.Recipients, a.ID)
-	}
-
-	signature := ""
-	if isHeld := m.hold(); len(m.remote) > 0 && (!isHeld || s.Store.Level() >= held.Level) {
-		d.Outbound = &storage.Outbound{Recipients: m.remote}
-		d.Trail.For = m.route[0].Address
-		if isHeld { // it stays out of inbox tables too
-			d.Verdicts = append(d.Verdicts, storage.SpamVerdict{Junk: true})
-		}
-		signature, err = s.outbound.Sign(ctx, m.domain, m.text)
-	}
-	if err != nil || d.Recipients == nil && d.Outbound == nil {
-		return nil, err
-	}
-	text := io.MultiReader(strings.NewReader(signature), bytes.NewReader(m.text))
-	if d.Content, err = s.Store.Prepare(ctx, text); err != nil {
-		return nil, err
-	}
-	return []storage.Delivery{d}, nil
-}
-
-// hold applies the verdicts to the remote recipients, and reports whether any is held. A form's junk is held
-// whatever the settings say.
-func (m *formMail) hold() bool {
-	for i := range m.verdicts {
-		m.verdicts[i].HoldJunk = true
-	}
-
-	submit.Verdicts(m.verdicts).Hold(m.remote, m.route, len(m.accounts) > 0)
-	return slices.ContainsFunc(m.remote, func(r storage.OutboundRecipient) bool { return r.Hold.For != "" })
-}
-
-// reportedToPostmaster returns outbound recipients whose failures go to a keeper or the postmaster,
-// since the mail has no sender to notify.
-func reportedToPostmaster(addresses []string) (all []storage.OutboundRecipient) {
-	for _, address := range addresses {
-		all = append(all, storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever | queue.NotifyPostmaster})
-	}
-	return all
+// once returns the mail with an ID by which it is delivered at most once per key.
+func (m *formMail) once(key string) submit.Own {
+	m.ID = sha256.Sum256([]byte("form " + key))
+	return m.Own
 }

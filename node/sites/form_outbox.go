@@ -10,6 +10,7 @@ import (
 	"trivet/hosting/form"
 	"trivet/hosting/rules"
 	"trivet/internal/feature/sqlmail"
+	"trivet/internal/node/entrance"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -45,13 +46,10 @@ func (s *forms) prepareRow(
 ) (all []storage.Delivery, _ error) {
 	m, err := s.judge(ctx, origin, trace, text)
 	if err == nil {
-		all, err = s.deliveries(ctx, m, trace)
+		all, err = entrance.New(s.Replica).PrepareOwn(ctx, m.once(trace))
 	}
 	if errors.Is(err, hosting.ErrSpam) || err == nil && len(all) == 0 {
 		return nil, control.Invalid("form "+origin.Path, "%w", hosting.ErrSpam)
-	}
-	for _, d := range all {
-		d.Overflow.Always = true
 	}
 	return all, err
 }

@@ -85,7 +85,7 @@ func TestTrialNamesChainedRules(t *testing.T) {
 	f.Must(f.SetFilters(ctx, info.ID, []storage.Filter{{Subject: "invoice", Forward: "bills@example.org"}}))
 	f.Must(f.SetFilters(ctx, bob.ID, []storage.Filter{{Subject: "invoice", Forward: "books@far.example"}}))
 
-	want := []string{"has sent them: bob@example.org;"}
+	want := []string{"has sent them: bob@example.org;", "will now also forward"}
 	if got, err := tryStored(ctx, f.Store, f.Store.Level()); err != nil || !slices.EqualFunc(got, want, strings.Contains) {
 		t.Errorf("got %q (%v), want lines with %q", got, err, want)
 	}

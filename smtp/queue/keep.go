@@ -7,11 +7,12 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"trivet/internal/mail/compose"
 	mailroute "trivet/internal/mail/route"
-	"trivet/internal/mail/sieve/scripts"
+	"trivet/internal/mail/submit"
 	"trivet/storage"
 	"trivet/storage/message"
 	storedqueue "trivet/storage/queue"
@@ -57,18 +58,15 @@ func (rp *reporter) keepUnreturned(ctx context.Context, m storage.QueueMessage,
 		return false, err
 	}
 
-	// No filter runs, because one may have passed the message on.
-	d := storage.Delivery{Received: rp.cfg.Now(), Decisions: []scripts.Decision{}, Junk: recipients[0].Junk(),
-		Overflow: &storedqueue.Overflow{Always: true, Silent: true}}
-	if err := rp.keep(ctx, d, m, keepers, text); err != nil {
+	if err := rp.keep(ctx, m, keepers, text, recipients[0].Junk()); err != nil {
 		return false, err
 	}
 
-	d.Transaction = sha256.Sum256(append(id[:], "kept"...))
+	o := submit.Own{Kind: submit.Kept, ID: sha256.Sum256(append(id[:], "kept"...)), Junk: recipients[0].Junk()}
 	if !bounces {
-		d.Reports = reports
+		o.Reports = reports
 	}
-	return !bounces, rp.tellKeepers(ctx, d, m, keepers, text, recipients)
+	return !bounces, rp.tellKeepers(ctx, o, m, keepers, text, recipients)
 }
 
 // noticeSize is the room that a keeper needs beside the message, in bytes.
@@ -135,29 +133,31 @@ func (o *original) kept(c storedqueue.Custody) (*io.SectionReader, error) {
 }
 
 // keep stores a message for those of its keepers who have no copy.
-func (rp *reporter) keep(ctx context.Context, d storage.Delivery, m storage.QueueMessage, keepers []storage.Account,
-	text *io.SectionReader) error {
+func (rp *reporter) keep(ctx context.Context, m storage.QueueMessage, keepers []storage.Account,
+	text *io.SectionReader, junk bool) error {
+	var to storage.Recipient
+	var ids []int64
 	for _, keeper := range keepers {
 		stored, err := rp.queue.keeping.StoredCopy(ctx, m.Custody.Trace, keeper.ID)
 		if err != nil {
 			return err
 		}
 		if stored == 0 {
-			d.Recipients = append(d.Recipients, keeper.ID)
+			to.Accounts, ids = append(to.Accounts, keeper), append(ids, keeper.ID)
 		}
 	}
-	if len(d.Recipients) == 0 {
+	if len(ids) == 0 {
 		return nil
 	}
 
-	d.Transaction = sha256.Sum256(fmt.Append(nil, "keep ", m.Custody.Trace, d.Recipients))
-	d.Trail = &storage.Trail{ID: m.Custody.Trace, Node: rp.cfg.Node, Sender: m.Sender, Via: storedqueue.ViaQueue}
-	return rp.store(ctx, d, io.NewSectionReader(text, 0, text.Size()))
+	return rp.cfg.Submitter.SendOwn(ctx, submit.Own{Kind: submit.Kept, ID: sha256.Sum256(fmt.Append(nil, "keep ", m.Custody.Trace, ids)),
+		Text: io.NewSectionReader(text, 0, text.Size()), Target: &to, Junk: junk,
+		Trail: storage.Trail{ID: m.Custody.Trace, Sender: m.Sender, Via: storedqueue.ViaQueue}})
 }
 
 // tellKeepers explains why a message is in their mailboxes. The notice also follows their forwards, unless it
 // is about junk, or about what may be such a notice that has come back.
-func (rp *reporter) tellKeepers(ctx context.Context, d storage.Delivery, m storage.QueueMessage,
+func (rp *reporter) tellKeepers(ctx context.Context, o submit.Own, m storage.QueueMessage,
 	keepers []storage.Account, text *io.SectionReader, failed []storage.QueueRecipient) error {
 	raw, err := rp.keptNotice(ctx, m, keepers[0], text, failed)
 	if err != nil {
@@ -165,22 +165,21 @@ func (rp *reporter) tellKeepers(ctx context.Context, d storage.Delivery, m stora
 	}
 
 	const loop = "5.4.6"
-	follows := !d.Junk && (m.Sender != "" || m.Custody.Enclosed || forPostmaster(failed[0])) && !strings.Contains(failed[0].Reply, loop)
-	d.Outbound = &storage.Outbound{EightBit: message.HasEightBit(raw)}
+	follows := !o.Junk && (m.Sender != "" || m.Custody.Enclosed || forPostmaster(failed[0])) && !strings.Contains(failed[0].Reply, loop)
+	o.Target = &storage.Recipient{Accounts: slices.Clone(keepers)}
 	for _, keeper := range keepers {
-		d.Recipients = append(d.Recipients, keeper.ID)
-
 		to, err := rp.cfg.Store.Resolve(ctx, keeper.Address)
 		if err != nil {
 			return err
 		}
 		if follows {
-			addReaders(&d, to.Accounts, to.Remote)
+			o.Target.Accounts = append(o.Target.Accounts, to.Accounts...)
+			o.Target.Remote = append(o.Target.Remote, to.Remote...)
 		}
 	}
 
-	d.Trail = &storage.Trail{Node: rp.cfg.Node, Via: storedqueue.ViaKeeperReport}
-	return rp.store(ctx, d, bytes.NewReader(raw))
+	o.Text, o.Trail.Via = bytes.NewReader(raw), storedqueue.ViaKeeperReport
+	return rp.cfg.Submitter.SendOwn(ctx, o)
 }
 
 // keptNotice returns the signed notice that a message was kept.
@@ -212,18 +211,6 @@ func subjectOf(m *message.Message) *message.Message {
 		}
 	}
 	return m
-}
-
-// store delivers a text as d says.
-func (rp *reporter) store(ctx context.Context, d storage.Delivery, text io.Reader) (err error) {
-	d.Content, err = rp.cfg.Store.Prepare(ctx, text)
-	if err != nil {
-		return err
-	}
-	defer d.Content.Close()
-
-	_, err = rp.cfg.Store.Deliver(ctx, d)
-	return err
 }
 
 // fitsBounce reports whether a bounce is sure to return the whole message.

@@ -3,11 +3,13 @@ package queue
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	"trivet/internal/base/work"
+	"trivet/internal/mail/submit"
 	"trivet/storage"
 	storedqueue "trivet/storage/queue"
 )
@@ -15,9 +17,10 @@ import (
 // deliverOne delivers to a local recipient: an account whose mailbox was full, or an address whose
 // domain became hosted after the message was queued.
 func (w *worker) deliverOne(r storage.QueueRecipient) reply {
+	kind := submit.Rerouted
 	to, err := w.q.cfg.Store.Resolve(w.ctx, r.Address)
-	if r.Mailbox() {
-		to = waitingFor(r, to)
+	if accounts := waitingFor(r, to); accounts != nil {
+		kind, to = submit.Waited, storage.Recipient{Accounts: accounts}
 	}
 
 	switch {
@@ -25,20 +28,22 @@ func (w *worker) deliverOne(r storage.QueueRecipient) reply {
 		return w.localFailure(r, err)
 	case !to.Known(), r.Notify&storedqueue.NotifyMissing != 0: // not even the catch-all gets that
 		return localReply(550, "5.1.1", "there is no mailbox %s", r.Address)
-	case len(to.Groups) > 0:
-		return localReply(550, "5.2.4", "%s now expands to a local group; send the message again", r.Address)
 	case to.Full(0):
 		return mailboxFull
 	}
 
-	if err := w.put(r, to); err != nil {
+	if err := w.put(r, kind, to); err != nil {
 		return w.localFailure(r, err)
 	}
 	return localReply(250, "2.0.0", "delivered here")
 }
 
-// localFailure returns the reply that defers a local recipient after an error of the store.
+// localFailure returns the reply for a group's refusal, or the one that defers a local recipient after an error
+// of the store.
 func (w *worker) localFailure(r storage.QueueRecipient, err error) reply {
+	if refusal, ok := errors.AsType[*submit.Error](err); ok && !refusal.Temporary() {
+		return localReply(refusal.Code, refusal.Status(), "%s", refusal.Text)
+	}
 	if storage.KindOf(err) == storage.KindOverQuota {
 		return mailboxFull
 	}
@@ -47,24 +52,29 @@ func (w *worker) localFailure(r storage.QueueRecipient, err error) reply {
 	return localReply(451, "4.3.0", "%v", err)
 }
 
-// waitingFor narrows the current targets of an address for a copy that has waited for its full mailbox.
-func waitingFor(r storage.QueueRecipient, to storage.Recipient) storage.Recipient {
+// waitingFor returns the accounts that get a copy which has waited for its full mailbox. It returns nil for
+// other mail, and if the copy takes a forward that was set meanwhile.
+func waitingFor(r storage.QueueRecipient, to storage.Recipient) []storage.Account {
+	if !r.Mailbox() {
+		return nil
+	}
+
 	for _, a := range to.Accounts {
 		if a.Address == r.Address { // its forwards have the message already
-			return storage.Recipient{Accounts: []storage.Account{a}}
+			return []storage.Account{a}
 		}
 	}
 	if !r.Junk() {
-		return to
+		return nil
 	}
 
-	// Junk takes no forward that was set meanwhile.
+	// Junk takes no forward.
 	for _, step := range to.Route {
 		if step.Account != 0 {
-			return storage.Recipient{Accounts: []storage.Account{{ID: step.Account}}}
+			return []storage.Account{{ID: step.Account}}
 		}
 	}
-	return storage.Recipient{Accounts: to.Accounts}
+	return append([]storage.Account{}, to.Accounts...)
 }
 
 // mailboxFull must start with [storedqueue.MailboxFull].
@@ -72,7 +82,7 @@ var mailboxFull = localReply(452, "4.2.2", "the mailbox is full")
 
 // put stores the message locally. The transaction ID is derived from the queued recipient, so a
 // retry does not deliver twice.
-func (w *worker) put(r storage.QueueRecipient, to storage.Recipient) error {
+func (w *worker) put(r storage.QueueRecipient, kind submit.Kind, to storage.Recipient) error {
 	m, err := w.message(r.QueueID)
 	if err != nil {
 		return err
@@ -84,33 +94,14 @@ func (w *worker) put(r storage.QueueRecipient, to storage.Recipient) error {
 	}
 	defer body.Close()
 
-	content, err := w.q.cfg.Store.Prepare(w.ctx, io.NewSectionReader(body, 0, body.Size()))
-	if err != nil {
-		return err
+	o := submit.Own{Kind: kind, ID: sha256.Sum256(fmt.Appendf(nil, "queued recipient %d", r.ID)),
+		Text: io.NewSectionReader(body, 0, body.Size()), Target: &to, Junk: r.Junk(),
+		Trail: storage.Trail{ID: m.TraceID, Sender: m.Sender, Via: storedqueue.ViaQueue},
+		UTF8:  m.UTF8, RequireTLS: m.RequireTLS, Submitter: m.Account, Notify: r.Notify.Reports()}
+	if kind == submit.Rerouted {
+		o.To = r.Address
 	}
-	defer content.Close()
-
-	d := storage.Delivery{Content: content, Received: w.q.cfg.Now(), Junk: r.Junk(), Route: to.Route,
-		Transaction: sha256.Sum256(fmt.Appendf(nil, "queued recipient %d", r.ID)),
-		Overflow:    &storedqueue.Overflow{},
-		Trail: &storage.Trail{ID: m.TraceID, Node: w.q.cfg.Node, Sender: m.Sender,
-			Via: storedqueue.ViaQueue}}
-	for _, a := range to.Accounts {
-		d.Recipients = append(d.Recipients, a.ID)
-	}
-
-	if len(to.Remote) > 0 {
-		d.Outbound = &storage.Outbound{Sender: m.Sender, UTF8: m.UTF8, EightBit: m.EightBit,
-			RequireTLS: m.RequireTLS}
-	}
-
-	for _, address := range to.Remote {
-		d.Outbound.Recipients = append(d.Outbound.Recipients,
-			storage.OutboundRecipient{Address: address, Notify: r.Notify.Reports()})
-	}
-
-	_, err = w.q.cfg.Store.Deliver(w.ctx, d)
-	return err
+	return w.q.cfg.Submitter.SendOwn(w.ctx, o)
 }
 
 // deliverLocally delivers to local recipients and returns their results.

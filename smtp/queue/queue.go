@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"trivet/internal/base/work"
+	"trivet/internal/mail/submit"
 	"trivet/storage"
 )
 
@@ -96,6 +97,9 @@ type Config struct {
 	// KeeperAddress, if set, returns the local part of an address whose bounces an account keeps. It is for
 	// Trivet's own packages, and may change.
 	KeeperAddress func(ctx context.Context, account int64) (string, error)
+	// Submitter delivers the queue's own mail. The default knows only Store, and so rewrites no senders. It is
+	// for Trivet's own packages, and may change.
+	Submitter *submit.Service
 	// LeaveFields, if set, returns a member's signed unsubscribe fields for the list message with
 	// the given header.
 	LeaveFields func(ctx context.Context, header []byte, member string) (string, error)
@@ -191,6 +195,9 @@ func (cfg *Config) setDefaults() {
 
 	if cfg.Observer == nil {
 		cfg.Observer = noopObserver{}
+	}
+	if cfg.Submitter == nil {
+		cfg.Submitter = submit.ForOwnMail(cfg.Store, submit.Config{Hostname: cfg.Hostname, Node: cfg.Node, Logger: cfg.Logger, Clock: cfg.Now})
 	}
 }
 

@@ -3,7 +3,6 @@ package queue
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -38,9 +37,6 @@ const (
 	// noticePage is the number of recipients read at once.
 	noticePage = 1000
 )
-
-// errNobody means that a report is addressed to a local address without a mailbox.
-var errNobody = errors.New("the sender has no mailbox")
 
 // sendReports sends pending delivery status notifications. Only the leader acts.
 func (rp *reporter) sendReports(ctx context.Context) {
@@ -232,7 +228,7 @@ func refusesReport(err error) bool {
 	case storage.KindInvalid, storage.KindTooLarge, storage.KindNotFound:
 		return true
 	}
-	return errors.Is(err, errNobody)
+	return false
 }
 
 // postmaster returns the postmaster address (RFC 5321 section 4.5.1) of the first hosted domain

@@ -294,10 +294,9 @@ func (rp *reporter) mailReport(ctx context.Context, r *tlsReport, u *url.URL, pa
 
 	subject := "Report Domain: " + r.domain + " Submitter: " + rp.cfg.Hostname + " Report-ID: <" + r.ID + ">"
 	m := rp.newMessage(r.Contact, to, subject, "auto-generated")
-	m.noTLS = true // RFC 8460 section 5.3.1: the failure that is reported must not block the report
 
 	m.Fields = []compose.Field{
-		{Name: "TLS-Required", Value: "No"}, // the same for a relay (RFC 8689 section 5)
+		{Name: "TLS-Required", Value: "No"}, // the failure must not block its report (RFC 8460 section 5.3.1)
 		{Name: "TLS-Report-Domain", Value: r.domain},
 		{Name: "TLS-Report-Submitter", Value: rp.cfg.Hostname},
 	}

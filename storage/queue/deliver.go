@@ -56,6 +56,8 @@ type Delivery struct {
 	// Scripted is set for a message that a script has added to a transaction. The script may decide
 	// differently for a retry, so the message does not count in identifying the transaction.
 	Scripted bool
+	// Unforwardable keeps a message without Decisions out of Trash if the filters would have forwarded it.
+	Unforwardable bool
 }
 
 // QueueReport identifies a queued recipient and the notice that a delivery status notification

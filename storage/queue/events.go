@@ -73,7 +73,8 @@ type feedback struct {
 
 // readFeedback returns the report in a delivery, unless the queue itself has written or delayed it.
 func (s *Store) readFeedback(d Delivery) (*feedback, error) {
-	if s.engine.Level() < eventLevel || len(d.Reports) > 0 || d.Trail != nil && d.Trail.Via == ViaQueue {
+	byQueue := d.Trail != nil && slices.Contains([]string{ViaQueue, ViaReport, ViaPostmasterReport}, d.Trail.Via)
+	if s.engine.Level() < eventLevel || len(d.Reports) > 0 || byQueue {
 		return nil, nil
 	}
 

@@ -17,8 +17,8 @@ import (
 // may change.
 func (s *Store) Scripts() *scripts.Store { return s.scripts }
 
-// decide returns the deliveries with Decisions. For those that have none, such as bounces and the
-// server's own mail, rules and scripts only choose mailboxes and flags.
+// decide returns the deliveries with Decisions. For those that have none, such as login links, rules
+// and scripts only choose mailboxes and flags.
 func (s *Store) decide(ctx context.Context, all []Delivery) ([]Delivery, error) {
 	all = slices.Clone(all)
 	for i := range all {
@@ -55,6 +55,9 @@ func (s *Store) decideFor(
 	}
 
 	decision, err := s.scripts.Decide(ctx, in, to)
+	if err == nil && d.Unforwardable {
+		err = s.scripts.KeepUnforwardable(ctx, &decision)
+	}
 	if decision.Plan != nil && decision.Plan.Cause != mailtrace.CauseScriptDiscard {
 		decision.Keep()
 	}

@@ -32,6 +32,10 @@ const (
 	CauseSpam      = "spam"
 	CauseDMARC     = "dmarc"
 
+	// These say why a forward of the account's rules was skipped.
+	CauseRuleUnsent    = "rule-unsent"   // it would loop, or nobody takes the message
+	CauseUnforwardable = "unforwardable" // a login link, for example; also for scripts
+
 	// These say why the verdict holds back a copy for another server.
 	CauseHeldJunk  = "held-junk"
 	CauseHeldVirus = "held-virus"
@@ -103,6 +107,10 @@ func Stored(address, mailbox, cause string) Outcome {
 	switch cause {
 	case CauseRule, CauseScript:
 		o.State = Filed
+	case CauseRuleUnsent:
+		if mailbox != "INBOX" && mailbox != "" {
+			o.State = Filed
+		}
 	case CauseScriptDiscard, CauseScriptRedirect, CauseScriptReject:
 		o.State = Discarded
 	case CauseSpam, CauseDMARC:

@@ -132,6 +132,7 @@ func (t *Transaction) delivery(
 	if c.notice != nil {
 		var err error
 		d.Route = c.noticeRoute
+		d.Unforwardable = true
 		d.Trail = &storage.Trail{ID: t.responseID("notice"), Node: t.service.cfg.Node}
 		d.Overflow = &queue.Overflow{Always: true, Silent: true} // a full mailbox only delays it
 		d.Outbound = automaticOutbound(c.external)
@@ -147,7 +148,7 @@ func (t *Transaction) delivery(
 		return d, err
 	}
 
-	d.Junk = m.authentication().Quarantine
+	d.Junk = m.isJunk()
 	d.Verdicts = StoredVerdicts(m.Spam.Verdicts)
 	d.Proved = m.provenDomain()
 	d.Overflow = t.overflow(m, c)
@@ -162,8 +163,11 @@ func (t *Transaction) delivery(
 	}
 
 	// A user's local copy may wait in the queue for a full mailbox, and needs its DSN options there.
-	if len(c.external)+len(c.missing) > 0 || t.fromUser() {
+	if len(c.external)+len(c.missing) > 0 || t.fromUser() || t.own != nil {
 		d.Outbound = t.outbound(m, c)
+	}
+	if t.own != nil {
+		t.own.complete(&d, c)
 	}
 	return d, nil
 }
@@ -175,8 +179,8 @@ func (t *Transaction) content(ctx context.Context, m *Message, c *messageCopy) (
 		return store.PrepareScanned(ctx, bytes.NewReader(c.returned), nil)
 	}
 
-	if p := t.program; p != nil && !slices.Contains(c.signers, p.Domain) {
-		c.signers = append(slices.Clip(c.signers), p.Domain)
+	if domain := t.signingDomain(); domain != "" && !slices.Contains(c.signers, domain) {
+		c.signers = append(slices.Clip(c.signers), domain)
 	}
 	signatures, err := t.service.signer.signCopy(ctx, t.id, m, c)
 	if err != nil {
@@ -187,6 +191,17 @@ func (t *Transaction) content(ctx context.Context, m *Message, c *messageCopy) (
 		m.authentication().Field, c.addressee, c.fields)
 	return store.PrepareScanned(ctx, io.MultiReader(bytes.NewReader(prefix), c.content(m)),
 		cmp.Or(c.structure, m.structure).Below(prefix))
+}
+
+// signingDomain returns the domain that signs all copies of a message which no user has written, or "".
+func (t *Transaction) signingDomain() string {
+	switch {
+	case t.program != nil:
+		return t.program.Domain
+	case t.own != nil:
+		return t.own.Domain
+	}
+	return ""
 }
 
 // automaticOutbound returns the envelope for a generated message, whose sender is null.

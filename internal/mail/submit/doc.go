@@ -16,6 +16,8 @@
 //  5. [Transaction.Deliver] runs the recipients' rules and scripts, signs the copies that
 //     leave this system, and stores all of them in one command. Then it sends automatic replies.
 //
+// Mail that the server writes itself enters by [Service.SendOwn], and takes the last two steps.
+//
 // Each copy has an id derived from a hash of the envelope and the message. When a client retries
 // within [storage.TransactionWindow], the store recognises the ids and keeps no second copy.
 package submit

@@ -104,6 +104,7 @@ func (f *filterRun) filterFor(
 		}
 
 		interrupted := ctx.Err() // the decision may be incomplete
+		byScript := d.Plan != nil
 		err = f.carryOut(ctx, c, to, &d)
 		if interrupted != nil {
 			return d, interrupted
@@ -112,7 +113,7 @@ func (f *filterRun) filterFor(
 			return d, err
 		}
 
-		if d.Plan == nil { // only a script can tell the addresses apart
+		if !byScript { // only a script can tell the addresses apart
 			return d, nil
 		}
 		all = append(all, d)
@@ -204,21 +205,21 @@ func (f *filterRun) decide(
 }
 
 // carryOut adds the redirects and responses that a decision asks for. Junk causes none. Mail from a
-// group gets no reject or vacation reply. If a redirect is not allowed, or a script rejects fetched
-// mail, it changes d to keep the message.
+// group gets no reject or vacation reply, and the server's own mail no response at all. If a redirect is
+// not carried out, or a script rejects mail that cannot be returned, it changes d to keep the message.
 func (f *filterRun) carryOut(
 	ctx context.Context, c *messageCopy, to scripts.Recipient, d *scripts.Decision,
 ) error {
+	own := f.transaction.own
 	for _, a := range d.Sends {
 		switch {
-		case a.Verb == sieve.Redirect && (to.Spam.Junk || f.message.infected()),
-			a.Verb == sieve.Reject && !f.fetchedBy.IsNull():
-			d.Keep()
 		case a.Verb == sieve.Redirect:
-			if err := f.carryOutRedirect(ctx, c, d, a); err != nil {
+			if err := f.redirectOrKeep(ctx, c, to, d, a); err != nil {
 				return err
 			}
-		case !to.Spam.Junk && (!c.forGroup && !c.viaGroup || a.Verb == sieve.Notify):
+		case a.Verb == sieve.Reject && (!f.fetchedBy.IsNull() || own != nil):
+			d.Keep()
+		case !to.Spam.Junk && own == nil && (!c.forGroup && !c.viaGroup || a.Verb == sieve.Notify):
 			f.message.addResponse(response{a, d.Account, to.To})
 		}
 	}

@@ -41,6 +41,10 @@ func (r *router) rewrittenSender(ctx context.Context, domain string) (envelope.P
 
 // senderIn rewrites an external sender into a hosted domain.
 func (r *router) senderIn(ctx context.Context, domain string, sender envelope.Path) (envelope.Path, error) {
+	if r.queued && r.service.cfg.SRSKey == nil {
+		return sender, nil
+	}
+
 	to, err := r.store.Resolve(ctx, sender.String())
 
 	// A sender that is not a valid address is not local either.

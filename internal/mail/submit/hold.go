@@ -13,9 +13,9 @@ import (
 // Verdicts are those on one message. A user's message has none.
 type Verdicts []spam.Verdict
 
-// Forwarders returns whose verdicts decide whether a message goes on to some remote addresses of a route.
+// forwardersOf returns whose verdicts decide whether a message goes on to some remote addresses of a route.
 // An account's forward follows the verdict for the account, so that is among them.
-func Forwarders(way route.Route, remote []storage.OutboundRecipient) (all []spam.Recipient) {
+func forwardersOf(way route.Route, remote []storage.OutboundRecipient) (all []spam.Recipient) {
 	if len(remote) == 0 {
 		return nil
 	}

@@ -35,6 +35,7 @@ type Message struct {
 	bodyOffset int64  // in spool
 	id         [sha256.Size]byte
 	received   time.Time
+	junk       bool // for everybody, by an earlier verdict
 
 	// Set by Route.
 	authorDomain string // for a user's message, the domain of From, which signs it
@@ -93,6 +94,11 @@ func (m *Message) read(r io.Reader, lines *LineChecker, h hash.Hash) (err error)
 	if m.bodyOffset, err = fixLines(m.spool, lines); err != nil {
 		return err
 	}
+	return m.splitHeader()
+}
+
+// splitHeader sets m.header and m.separator from the text before m.bodyOffset.
+func (m *Message) splitHeader() (err error) {
 	if m.header, err = m.spool.prefix(m.bodyOffset); err != nil {
 		return Temporary(err)
 	}
@@ -142,6 +148,9 @@ func (m *Message) scan(header []byte) (*message.Message, error) {
 func (m *Message) authentication() *Authentication { return cmp.Or(m.Authentication, &unchecked) }
 
 var unchecked Authentication
+
+// isJunk reports whether the message is junk for every account, whatever their verdicts say.
+func (m *Message) isJunk() bool { return m.junk || m.authentication().Quarantine }
 
 // provenDomain returns the author's domain if a login or DMARC has authenticated it.
 func (m *Message) provenDomain() string {

@@ -19,28 +19,43 @@ import (
 // maxLocalRedirects limits how often rules and scripts pass a copy on within one transaction.
 const maxLocalRedirects = 5
 
-// carryOutRedirect redirects the copy c if the limits allow it, and otherwise keeps it.
+// redirectOrKeep redirects the copy c. If that is skipped, the account keeps it, and not in Trash.
+func (f *filterRun) redirectOrKeep(
+	ctx context.Context, c *messageCopy, to scripts.Recipient, d *scripts.Decision, a sieve.Action,
+) (err error) {
+	sent := false
+	if !to.Spam.Junk && !f.message.infected() {
+		if sent, err = f.carryOutRedirect(ctx, c, d, a); err != nil {
+			return err
+		}
+	}
+
+	if filters := f.service.cfg.Scripts; !sent && filters != nil {
+		return filters.KeepUnforwarded(ctx, d, a)
+	}
+	if own := f.transaction.own; own != nil && own.treatment().failure == toNobody {
+		d.KeepCopy()
+	}
+	return nil
+}
+
+// carryOutRedirect redirects the copy c if the limits allow it, and reports whether anybody gets it that way.
 func (f *filterRun) carryOutRedirect(
 	ctx context.Context, c *messageCopy, d *scripts.Decision, a sieve.Action,
-) error {
+) (sent bool, _ error) {
 	_, repeated := f.accounts[d.Account].redirects[a.Target]
 	switch allowed, err := f.withinHourlyLimit(ctx, d.Account, a); {
 	case err != nil:
-		return err
+		return false, err
 	case repeated: // it adds no copy
 	case !allowed:
 		d.Fail(a.Failure("not redirected: you have sent as much as you may in an hour"))
-		return nil
+		return false, nil
 	case a.Script != "" && !f.reserveCopy():
 		d.Fail(a.Failure("not redirected: %s", tooManyCopies))
-		return nil
+		return false, nil
 	}
-
-	sent, err := f.addRedirect(ctx, c, d.Account, a)
-	if !sent && a.Script != "" {
-		d.Keep()
-	}
-	return err
+	return f.addRedirect(ctx, c, d.Account, a)
 }
 
 // withinHourlyLimit checks a redirect to a computed address, by which an account can reach anybody. It

@@ -124,15 +124,15 @@ func (t *Transaction) addBounce(ctx context.Context, m *Message, id int64) error
 		return err
 	}
 
-	c, err := s.replyTo(ctx, t.sender.Path, t.source.User.ID)
-	if err != nil || c.isEmpty() {
+	to, err := s.replyTo(ctx, t.sender.Path, t.source.User.ID)
+	if err != nil || !to.Known() {
 		return err
 	}
 
 	bounce := s.bounce(t.sender.Path, m.header, m.rejectedBy(account)...)
 	bounce.Date = m.received
-	c.key = "reject " + account.Address
-	c.scripted = true
+	c := messageCopy{key: "reject " + account.Address, scripted: true, accounts: accountIDs(to.Accounts),
+		external: queueEntries(to.Remote, storage.NotifyNever), noticeRoute: to.Route}
 	c.notice, err = s.signed(ctx, bounce)
 	m.copies = append(m.copies, c)
 	return err

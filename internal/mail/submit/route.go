@@ -40,7 +40,7 @@ type messageCopy struct {
 	header      []byte           // replaces the header of the message, unless nil
 	structure   *message.Message // MIME structure of the message with the modified header
 	notice      []byte           // if not nil, the recipients get this generated notice instead
-	noticeRoute route.Route      // of the recipient of a notice or an automatic reply
+	noticeRoute route.Route      // of the recipient of a notice
 
 	decisions   []scripts.Decision  // of the accounts' rules and scripts
 	redirectors []int64             // the accounts whose filters have passed the copy on, in order
@@ -112,11 +112,12 @@ type router struct {
 
 	fetchedBy envelope.Path // the account that has fetched the message; null: it was not fetched
 	anySender bool          // every group accepts the sender, as in a preview without one
+	queued    bool          // the message was accepted earlier, so it must leave even without a key for SRS
 }
 
 func (t *Transaction) router(m *Message) *router {
 	return &router{service: t.service, store: t.service.cfg.Store, id: t.id, message: m, from: t.sender.Path,
-		user: t.source.User, anySender: t.followsUp}
+		user: t.source.User, anySender: t.followsUp, queued: t.own != nil}
 }
 
 // Route repairs the header of a user's message, scans it, and finds the copies that the recipients ask
@@ -137,7 +138,11 @@ func (t *Transaction) Route(ctx context.Context, m *Message) (err error) {
 	if err := t.scanSubmitted(ctx, m); err != nil {
 		return err
 	}
+	return t.findCopies(ctx, m)
+}
 
+// findCopies sets the copies that the recipients ask for, or refuses a message that nobody takes.
+func (t *Transaction) findCopies(ctx context.Context, m *Message) (err error) {
 	if m.copies, err = t.copies(ctx, m); err != nil {
 		return err
 	}
@@ -152,9 +157,14 @@ func (t *Transaction) Route(ctx context.Context, m *Message) (err error) {
 // copies returns the copies for the recipients. It takes what refuses the message out of their targets.
 func (t *Transaction) copies(ctx context.Context, m *Message) ([]messageCopy, error) {
 	r := t.router(m)
+	admitting := *r
+	if t.own != nil {
+		admitting.user.ID = t.own.Submitter
+	}
+
 	var failed []messageCopy
 	for i := range t.recipients {
-		copies, err := r.failures(ctx, &t.recipients[i])
+		copies, err := admitting.failures(ctx, &t.recipients[i])
 		if err != nil {
 			return nil, err
 		}

@@ -79,7 +79,7 @@ func spamRecipients(addresses map[int64]string, copies ...messageCopy) (out []sp
 			continue
 		}
 
-		forwarders := Forwarders(c.route, c.external)
+		forwarders := forwardersOf(c.route, c.external)
 		for _, r := range forwarders {
 			add(r)
 		}

@@ -22,8 +22,11 @@ func (t *Transaction) traceFields(now time.Time, c *messageCopy) []byte {
 		}
 	}
 
-	if len(c.accounts) > 0 {
+	if len(c.accounts) > 0 && (t.own == nil || t.own.Kind == Rerouted) {
 		add("Return-Path: <", c.sender.String(), ">\r\n")
+	}
+	if t.own != nil {
+		return b
 	}
 
 	add("Received: ")

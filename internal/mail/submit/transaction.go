@@ -58,6 +58,7 @@ type Transaction struct {
 	alert      bool           // see [Request.Alert]
 	followsUp  bool           // see [Request.FollowsUp]
 	program    *Program       // nil unless one sends the message
+	own        *Own           // nil unless the message is this server's own
 
 	commit func(context.Context, []storage.Delivery) error // see [Request.Commit]
 }

@@ -22,7 +22,6 @@ import (
 	"trivet/storage"
 	"trivet/storage/directory"
 	"trivet/storage/message"
-	"trivet/storage/queue"
 )
 
 // sendAutoReplies sends the automatic replies (RFC 3834) of recipients who have one enabled. The
@@ -100,7 +99,7 @@ func (r *autoReply) sendForAccount(ctx context.Context, written string) error {
 	if v.HTML != "" {
 		r.body = compose.Alternative(r.body, compose.HTML(v.HTML))
 	}
-	return r.send(ctx, storage.Delivery{Answer: &storage.VacationAnswer{Account: r.account, Sender: sender}})
+	return r.send(ctx, Own{Answer: &storage.VacationAnswer{Account: r.account, Sender: sender}})
 }
 
 // sendForScript sends the reply of a vacation action, unless the sender has had it recently.
@@ -124,7 +123,7 @@ func (r *autoReply) sendForScript(ctx context.Context, a response) (err error) {
 			return err
 		}
 	}
-	return r.send(ctx, storage.Delivery{Marks: []scripts.Mark{mark}})
+	return r.send(ctx, Own{Marks: []scripts.Mark{mark}})
 }
 
 // chooseAuthor sets the From of the reply to the wanted one, or else to an address that the sender has
@@ -188,16 +187,15 @@ func (r *autoReply) isAllowed(ctx context.Context, original headerSummary) (bool
 	return personal != "", err
 }
 
-// send stores the reply, if it is allowed. d says how the store remembers it.
-func (r *autoReply) send(ctx context.Context, d storage.Delivery) error {
-	cfg := &r.service.cfg
+// send delivers the reply, if it is allowed. o says how the store remembers it.
+func (r *autoReply) send(ctx context.Context, o Own) error {
 	original := summarize(r.original.header)
 	if allowed, err := r.isAllowed(ctx, original); err != nil || !allowed {
 		return err
 	}
 
 	to, err := r.service.replyTo(ctx, r.to, r.original.submitter)
-	if err != nil || to.isEmpty() || slices.Contains(to.accounts, r.account) {
+	if err != nil || !to.Known() || slices.Contains(accountIDs(to.Accounts), r.account) {
 		return err // the sender has no mailbox, or the account wrote to itself
 	}
 
@@ -205,21 +203,15 @@ func (r *autoReply) send(ctx context.Context, d storage.Delivery) error {
 	if err != nil {
 		return err
 	}
-	if d.Content, err = cfg.Store.PrepareScanned(ctx, bytes.NewReader(reply), nil); err != nil {
-		return err
-	}
-	defer d.Content.Close()
 
-	d.Transaction = deriveID(r.original.id, "vacation "+strconv.FormatInt(r.account, 10))
-	d.Received = r.original.received
-	d.Route = to.noticeRoute
-	d.Recipients = to.accounts
-	d.Outbound = automaticOutbound(to.external)
-	d.Outbound.UTF8 = d.Outbound.UTF8 || !textutil.IsASCII(r.to.Local)
-	d.Trail = &storage.Trail{ID: r.id, Node: cfg.Node}
-	d.Overflow = &queue.Overflow{Always: true, Silent: true}
+	o.Kind = AutomaticReply
+	o.ID = deriveID(r.original.id, "vacation "+strconv.FormatInt(r.account, 10))
+	o.Text = bytes.NewReader(reply)
+	o.To, o.Target = r.to.String(), &to
+	o.UTF8 = !textutil.IsASCII(r.to.Local)
+	o.Trail.ID = r.id
 
-	if _, err = cfg.Store.Deliver(ctx, d); err != nil && storage.KindOf(err) == storage.KindExists {
+	if err = r.service.SendOwn(ctx, o); err != nil && storage.KindOf(err) == storage.KindExists {
 		return nil // another node has just replied to this sender
 	}
 	return err
@@ -246,23 +238,23 @@ const maxReplySubject = 500
 
 func shortSubject(s string) string { return strings.ToValidUTF8(s[:min(len(s), maxReplySubject)], "") }
 
-// replyTo returns a copy that is addressed to the sender of a message. It is empty if that address
-// cannot get mail. A user who has sent as a group gets the copy in its place.
-func (s *Service) replyTo(ctx context.Context, sender envelope.Path, user int64) (messageCopy, error) {
+// replyTo returns who gets a reply to the sender of a message, which may be nobody. No group does: a user who
+// has sent as a group gets the reply in its place.
+func (s *Service) replyTo(ctx context.Context, sender envelope.Path, user int64) (storage.Recipient, error) {
 	to, err := s.cfg.Store.Resolve(ctx, sender.String())
 	if storage.KindOf(err) == storage.KindInvalid {
-		return messageCopy{}, nil
+		return storage.Recipient{}, nil
 	}
 
 	if user != 0 && len(to.Groups) > 0 && len(to.Accounts)+len(to.Remote) == 0 {
-		return messageCopy{accounts: []int64{user}}, nil
+		return storage.Recipient{Accounts: []storage.Account{{ID: user}}}, nil
 	}
 	if !to.Local {
 		to.Remote = []string{sender.String()}
 	}
 
-	return messageCopy{accounts: accountIDs(to.Accounts), noticeRoute: to.Route,
-		external: queueEntries(to.Remote, storage.NotifyNever)}, err
+	to.Groups = nil
+	return to, err
 }
 
 // signed writes a generated message, with the signatures of its author's domain.

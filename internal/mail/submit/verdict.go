@@ -15,7 +15,7 @@ func (m *Message) verdict(to spam.Recipient) spam.Verdict { return Verdicts(m.Sp
 
 // isJunkFor reports whether the message is junk for an account.
 func (m *Message) isJunkFor(account int64) bool {
-	return m.authentication().Quarantine || m.verdict(spam.Recipient{Account: account}).Action != spam.Accept
+	return m.isJunk() || m.verdict(spam.Recipient{Account: account}).Action != spam.Accept
 }
 
 // isWantedBy reports whether an account on a route wants the message, even if it only forwards it.
@@ -63,6 +63,10 @@ func (t *Transaction) applyVerdicts(m *Message, c *messageCopy) {
 	}
 
 	verdicts := Verdicts(m.Spam.Verdicts)
+	for i := range verdicts {
+		verdicts[i].HoldJunk = verdicts[i].HoldJunk || t.own != nil
+	}
+
 	stored := slices.ContainsFunc(m.copies, func(c messageCopy) bool { return len(c.accounts) > 0 })
 	verdicts.Hold(c.external, c.route, stored)
 

@@ -1,0 +1,71 @@
+package submit
+
+// Kind is a kind of mail that this server writes itself, or takes back out of its queue.
+type Kind uint8
+
+// The kinds. [treatments] has all differences between them.
+const (
+	Form             Kind = iota + 1 // a submission to a site's form
+	Notice                           // an alert, a reminder, or another notice
+	LoginLink                        // an invitation
+	Report                           // a bounce, or another report of the queue
+	PostmasterReport                 // a report that the postmaster gets in place of a sender
+	AutomaticReply
+	MailboxNotice // about an account's own mail, so its mailbox gets it even if it only forwards
+	Kept          // a message that could be neither passed on nor returned
+	Waited        // a copy that has waited for a full mailbox
+	Rerouted      // a queued message whose address now leads elsewhere
+)
+
+// treatment says how the mail of one kind differs from other mail. None causes a bounce by a script, an
+// automatic reply or a notification.
+type treatment struct {
+	filters filtering
+	groups  grouping
+	failure audience // of a copy for another server
+	full    audience // of a copy that expires while it waits for a full mailbox
+}
+
+var treatments = [...]treatment{
+	Form:             {allFilters, toMembers, toKeeperAndPostmaster, toPostmaster},
+	Notice:           {allFilters, toMembers, toKeeper, toPostmaster},
+	LoginLink:        {onlyFiling, toMembers, toSender, toSender},
+	Report:           {allFilters, toOwners, toNobody, toPostmaster},
+	PostmasterReport: {allFilters, toOwners, toNobody, toNobody},
+	AutomaticReply:   {allFilters, toMembers, toNobody, toNobody},
+	MailboxNotice:    {allFilters, toMembers, toNobody, toNobody},
+	Kept:             {noFilters, toMembers, toNobody, toNobody},
+	Waited:           {earlierFiling, toMembers, toNobody, toPostmaster},
+	Rerouted:         {allFilters, asPost, toSender, toPostmaster},
+}
+
+// filtering says what the recipients' rules and scripts do.
+type filtering uint8
+
+const (
+	// allFilters also forwards. If nobody would hear of a failure, the account keeps a copy as well.
+	allFilters    filtering = iota
+	onlyFiling              // they forward nothing, and so delete nothing that they would have forwarded
+	earlierFiling           // they have run, and have forwarded, when the message first arrived
+	noFilters               // one may have passed the message on, and would do so again
+)
+
+// grouping says what a group does with a message.
+type grouping uint8
+
+const (
+	toMembers grouping = iota // they get it unchanged, whatever the group's rule for senders says
+	toOwners                  // or to the account that forwards to the group
+	asPost                    // groups and forwards make their own copies, as for mail from another server
+)
+
+// audience is who hears of a failure. Mail of which nobody hears ends every chain of reports.
+type audience uint8
+
+const (
+	toNobody audience = iota
+	toSender
+	toPostmaster
+	toKeeper              // who also gets the message
+	toKeeperAndPostmaster // the postmaster hears of delays too
+)

@@ -1,0 +1,23 @@
+package upgrade
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"trivet/storage"
+	"trivet/storage/storagetest"
+)
+
+func TestTrialNamesRulesThatForwardMore(t *testing.T) {
+	f, ctx := storagetest.NewFixture(t), t.Context()
+	ann, bob := f.AddAccount("ann@example.org"), f.AddAccount("bob@example.org")
+	f.Must(f.SetFilters(ctx, ann.ID, []storage.Filter{{Subject: "Enquiry", Forward: "owner@far.example", Discard: true}}))
+	f.Must(f.SetFilters(ctx, bob.ID, []storage.Filter{{Subject: "Enquiry", Flag: true}}))
+
+	for level, want := range map[int][]string{18: {"automatic replies: ann@example.org (to owner@far.example); ask"}, 19: nil} {
+		if got, err := tryStored(ctx, f.Store, level); err != nil || !slices.EqualFunc(got, want, strings.Contains) {
+			t.Errorf("level %d: got %q (%v), want lines with %q", level, got, err, want)
+		}
+	}
+}
