@@ -37,20 +37,34 @@ func (s *Server) send(ctx context.Context, login string, e Envelope, content io.
 	}
 
 	var to []string
+	var nobodys error // the mail for root
 	for _, written := range e.To {
 		addresses, err := s.expand(ctx, written, p.Domain)
 		if err != nil {
 			return "", err
 		}
+		if len(addresses) == 0 {
+			nobodys = failure(exitNoUser, "no administrator can get the mail for root; see 'trivet account set --admin'")
+		}
 		to = append(to, addresses...)
+	}
+	if len(to) == 0 && nobodys != nil {
+		return "", nobodys
 	}
 	slices.Sort(to)
 
-	replaced, err := s.Submitter().SendFor(ctx, p, slices.Compact(to), content)
-	if replaced != "" {
-		note = "sent as " + p.Address + ", with " + replaced + " in Reply-To; give the first as the sender, or log in by SMTP"
+	sent, err := s.Submitter().SendFor(ctx, p, slices.Compact(to), content)
+	switch {
+	case err != nil:
+		return "", err
+	case sent.Refusal != nil:
+		return "", failure(statusOf(sent.Refusal), "the message was sent only to the other recipients: %s", sent.Refusal.Text)
+	case sent.Moved:
+		note = "sent as " + p.Address + ", with " + sent.Replaced + " in Reply-To; give the first as the sender, or log in by SMTP"
+	case sent.Replaced != "":
+		note = "sent as " + p.Address + ", not as " + sent.Replaced + "; give the first as the sender, or log in by SMTP"
 	}
-	return note, err
+	return note, nobodys
 }
 
 // homeDomain returns the hosted domain in which the machine has its name, or else the oldest.
@@ -91,7 +105,7 @@ func (s *Server) expand(ctx context.Context, written, home string) ([]string, er
 	isRoot := strings.EqualFold(name, "root")
 	nobodys := to.Local && !to.Route.Assigned()
 	if isRoot && (nobodys || s.isMachine(domain)) || nobodys && s.isMachine(domain) && isUnixUser(name) {
-		addresses, err := s.administrators(ctx)
+		addresses, err := s.Store.People.Administrators(ctx)
 		if to.Route.Assigned() { // such as an alias root@ for a pager
 			addresses = append(addresses, address)
 		}
@@ -111,12 +125,4 @@ func (s *Server) isMachine(domain string) bool {
 	short, _, _ := strings.Cut(s.Hostname(), ".")
 	return slices.ContainsFunc([]string{"", "localhost", "localhost.localdomain", s.Hostname(), short, system},
 		func(name string) bool { return strings.EqualFold(name, domain) })
-}
-
-func (s *Server) administrators(ctx context.Context) ([]string, error) {
-	addresses, err := s.Store.People.Administrators(ctx)
-	if err == nil && len(addresses) == 0 {
-		err = failure(exitNoUser, "no administrator can get the mail for root; see 'trivet account set --admin'")
-	}
-	return addresses, err
 }

@@ -155,16 +155,21 @@ func (s *Server) resultOf(err error) Result {
 	}
 
 	refusal := s.Submitter().Refusal("sendmail", err)
-	status := exitData
-	switch {
-	case refusal.Temporary():
+	if refusal.Temporary() {
 		return failure(exitTemporary, "%s", refusal.Text)
-	case refusal.Enhanced[1] == 1: // RFC 3463: addressing
-		status = exitNoUser
-	case refusal.Enhanced[1] == 7: // policy
-		status = exitDenied
 	}
-	return failure(status, "the message was sent to nobody: %s", refusal.Text)
+	return failure(statusOf(refusal), "the message was sent to nobody: %s", refusal.Text)
+}
+
+// statusOf returns the exit status for a permanent refusal.
+func statusOf(refusal *submit.Error) int {
+	switch refusal.Enhanced[1] {
+	case 1: // RFC 3463: addressing
+		return exitNoUser
+	case 7: // policy
+		return exitDenied
+	}
+	return exitData
 }
 
 // exactly fails if a message ends before its announced size, as when the caller is killed.

@@ -49,7 +49,7 @@ func (r *router) adaptHeader(ctx context.Context, c *messageCopy) error {
 
 	header := r.message.header
 	if rewrite {
-		header = HeaderVia(header, c.byName, c.by)
+		header = rewriteFrom(header, c.byName, c.by, c.forGroup || !hasReplyTo(header))
 		c.signers = []string{c.sealer}
 		c.rewritten = true
 	}

@@ -3,12 +3,14 @@ package submit
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"net/mail"
 	"net/netip"
 	"slices"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/envelope"
 	"trivet/storage/message"
@@ -28,25 +30,51 @@ type Program struct {
 	IsMachine func(domain string) bool
 
 	replaced string
+	moved    bool
+	refusals []*Error // of single recipients, or of the message for each of them
+	taken    bool     // some recipient gets the message
 }
 
-// SendFor delivers a program's message to all recipients or none. It returns the author that p.Address has
-// replaced, if any.
-func (s *Service) SendFor(ctx context.Context, p Program, to []string, content io.Reader) (replaced string, _ error) {
-	t := &Transaction{service: s, id: NewID() + "-1", program: &p,
-		source: Source{IP: netip.AddrFrom4([4]byte{127, 0, 0, 1}), Helo: p.Login + ".localhost", Protocol: "sendmail"},
-		sender: Sender{Path: envelope.Path{Local: "postmaster", Domain: p.Domain}, UTF8: true}}
+// Sent is the outcome of a program's message that somebody has got.
+type Sent struct {
+	Replaced string // the author that [Program.Address] has replaced, if any
+	Moved    bool   // that author is in Reply-To
+	Refusal  *Error // of the first recipient who was refused for good, if any
+}
+
+// SendFor delivers a program's message to the recipients who are not refused. After an error nobody has it.
+// Programs do not send again, so the postmaster gets a bounce for every permanent refusal.
+func (s *Service) SendFor(ctx context.Context, p Program, to []string, content io.Reader) (Sent, error) {
+	t := s.beginFor(&p)
 	if err := t.addRecipients(ctx, to, nil); err != nil {
-		return "", err
+		return Sent{}, err
 	}
 
-	err := t.process(ctx, content, func(t *Transaction, m *Message) error {
+	head := make(prefixBuffer, 0, maxRefusedHeader)
+	err := t.process(ctx, io.TeeReader(content, &head), func(t *Transaction, m *Message) error {
 		if err := t.Route(ctx, m); err != nil {
 			return err
 		}
 		return t.Deliver(ctx, m)
 	})
-	return p.replaced, err
+
+	switch refusal, _ := errors.AsType[*Error](err); {
+	case err == nil && p.taken:
+		return Sent{p.replaced, p.moved, cmp.Or(p.refusals...)}, nil
+	case err == nil:
+		return Sent{}, cmp.Or(cmp.Or(p.refusals...), errNoUser)
+	case !refusal.Temporary() && s.hasKeepers():
+		if err := t.reportRefusal(ctx, head, refusal); err != nil {
+			s.cfg.Logger.Warn("the postmaster was not told of a refusal", "id", t.id, "error", err)
+		}
+	}
+	return Sent{}, err
+}
+
+func (s *Service) beginFor(p *Program) *Transaction {
+	return &Transaction{service: s, id: NewID() + "-1", program: p,
+		source: Source{IP: netip.AddrFrom4([4]byte{127, 0, 0, 1}), Helo: p.Login + ".localhost", Protocol: "sendmail"},
+		sender: Sender{Path: envelope.Path{Local: "postmaster", Domain: p.Domain}, UTF8: true}}
 }
 
 // acceptExternal refuses a recipient in another mail system, unless the program may write there.
@@ -57,7 +85,8 @@ func (p *Program) acceptExternal() error {
 	return refuse(550, 7, 1, "The user "+p.Login+" may write only to hosted addresses; see the policy sendmail-outside")
 }
 
-// repairForProgram completes a program's header. An author that the program may not use moves to Reply-To.
+// repairForProgram completes a program's header. An author that the program may not use moves to Reply-To,
+// unless there is one.
 func (t *Transaction) repairForProgram(ctx context.Context, m *Message) error {
 	p := t.program
 	h, err := parseHeader(qualifyAuthor(m.header, p.Address))
@@ -71,6 +100,7 @@ func (t *Transaction) repairForProgram(ctx context.Context, m *Message) error {
 	}
 	t.complete(m, h, p.Address)
 	h.replaceSender(p.Address)
+	h.qualifyRecipients(p.Domain)
 	m.header, m.separator = h.bytes(), crlf
 
 	author := h.from[0]
@@ -83,10 +113,32 @@ func (t *Transaction) repairForProgram(ctx context.Context, m *Message) error {
 	case len(h.from) == 1 && p.Outside && t.service.isUnassigned(ctx, author):
 		p.Domain = strings.ToLower(textutil.DomainOf(author))
 	default:
-		m.header, p.replaced = HeaderVia(m.header, p.Login, p.Address), author
+		p.replaced, p.moved = author, !hasReplyTo(m.header)
+		m.header = rewriteFrom(m.header, p.Login, p.Address, p.moved)
 	}
 	return nil
 }
+
+// qualifyRecipients adds a domain to the names without one in To and Cc, which some smarthosts refuse.
+func (h *parsedHeader) qualifyRecipients(domain string) {
+	for i, f := range h.fields {
+		if !f.Is("To") && !f.Is("Cc") || strings.ContainsAny(f.Value(), `"(:`) { // a comma might not end an address
+			continue
+		}
+
+		list := strings.Split(f.Value(), ",")
+		for n, address := range list {
+			if name := strings.TrimSpace(address); bareName.MatchString(name) {
+				list[n] = strings.Replace(address, name, name+"@"+domain, 1)
+			}
+		}
+		if qualified := strings.Join(list, ","); qualified != f.Value() {
+			h.fields[i] = newField(string(f.Name), strings.ReplaceAll(qualified, ",", ",\r\n "))
+		}
+	}
+}
+
+var bareName = lazyregexp.New(`^[\w+-]+(\.[\w+-]+)*$`)
 
 func (p *Program) defaultAuthor() string {
 	if addresses, ok := parseAddressList(p.From); ok {

@@ -153,26 +153,34 @@ func (s *Service) open(ctx context.Context, r Request) (*Transaction, error) {
 	return t, t.addRecipients(ctx, r.To, r.ToOptions)
 }
 
-// addRecipients stops at the first address that is refused, and names it.
+// addRecipients stops at the first address that is refused, and names it. A program's message goes on after
+// a permanent refusal.
 func (t *Transaction) addRecipients(ctx context.Context, addresses []string, options map[string]Recipient) error {
 	if limit := t.service.cfg.Limits.Recipients; limit > 0 && len(addresses) > limit || len(addresses) == 0 {
 		return refuse(550, 5, 3, fmt.Sprintf("A message must have 1 to %d recipients", limit))
 	}
 
 	for _, address := range addresses {
-		to, ok := envelope.ParseAddress(address)
-		if !ok {
-			return refuse(501, 1, 3, Printable(address)+" is not a valid address")
-		}
-
-		recipient := options[address]
-		recipient.Path = to
-		if err := t.AddRecipient(ctx, &recipient); err != nil {
-			refusal := *t.service.Refusal(t.id, err)
-			refusal.Text = Printable(address) + ": " + refusal.Text
-			refusal.Recipient = address
-			return &refusal
+		if refusal := t.addAddress(ctx, address, options[address]); refusal != nil && !t.goesOnAfter(refusal) {
+			return refusal
 		}
 	}
 	return nil
+}
+
+func (t *Transaction) addAddress(ctx context.Context, address string, r Recipient) *Error {
+	var valid bool
+	if r.Path, valid = envelope.ParseAddress(address); !valid {
+		return refuse(501, 1, 3, Printable(address)+" is not a valid address")
+	}
+
+	err := t.AddRecipient(ctx, &r)
+	if err == nil {
+		return nil
+	}
+
+	refusal := *t.service.Refusal(t.id, err)
+	refusal.Text = Printable(address) + ": " + refusal.Text
+	refusal.Recipient = address
+	return &refusal
 }

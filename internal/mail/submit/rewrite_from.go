@@ -136,6 +136,18 @@ const (
 // author moves to the display name and to Reply-To. DKIM signatures are dropped, because they all
 // cover From.
 func HeaderVia(header []byte, viaName, viaAddress string) []byte {
+	return rewriteFrom(header, viaName, viaAddress, true)
+}
+
+// hasReplyTo reports whether the author has said where answers go. Forwards and sendmail leave that alone,
+// since the author may be a form that reads none.
+func hasReplyTo(header []byte) bool {
+	replyTo, _ := message.FindHeader(header, "Reply-To")
+	return strings.TrimSpace(replyTo) != ""
+}
+
+// rewriteFrom is [HeaderVia], with a choice of whether the author is added to Reply-To.
+func rewriteFrom(header []byte, viaName, viaAddress string, replyToAuthor bool) []byte {
 	var kept strings.Builder
 	var authors, replyAddresses []message.Address
 	var replyTo, names []string
@@ -160,7 +172,7 @@ func HeaderVia(header []byte, viaName, viaAddress string) []byte {
 		}
 
 		name := shortName(message.DecodeHeader(a.Name))
-		if !slices.ContainsFunc(replyAddresses, func(to message.Address) bool {
+		if replyToAuthor && !slices.ContainsFunc(replyAddresses, func(to message.Address) bool {
 			return strings.EqualFold(to.Addr(), a.Addr())
 		}) {
 			replyTo = append(replyTo, formatMailbox(name, a.Addr()))

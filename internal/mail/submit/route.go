@@ -54,6 +54,9 @@ type messageCopy struct {
 
 func (c *messageCopy) isEmpty() bool { return len(c.accounts)+len(c.external)+len(c.missing) == 0 }
 
+// isTaken reports whether the copy goes to somebody.
+func (c messageCopy) isTaken() bool { return c.refusal == nil && len(c.accounts)+len(c.external) > 0 }
+
 // leavesSystem reports whether the copy goes to another mail system.
 func (c *messageCopy) leavesSystem() bool {
 	return slices.ContainsFunc(c.external, func(r storage.OutboundRecipient) bool {
@@ -151,6 +154,9 @@ func (t *Transaction) findCopies(ctx context.Context, m *Message) (err error) {
 	for i := range m.copies {
 		m.copies[i].route = joined
 	}
+	if t.program != nil {
+		t.program.noteCopies(m.copies)
+	}
 	return t.checkTaken(m.copies)
 }
 
@@ -162,7 +168,7 @@ func (t *Transaction) copies(ctx context.Context, m *Message) ([]messageCopy, er
 		admitting.user.ID = t.own.Submitter
 	}
 
-	var failed []messageCopy
+	failed := []messageCopy{t.refusedForProgram()}
 	for i := range t.recipients {
 		copies, err := admitting.failures(ctx, &t.recipients[i])
 		if err != nil {
@@ -201,14 +207,13 @@ func (r *router) failures(ctx context.Context, to *Recipient) ([]messageCopy, er
 }
 
 // checkTaken returns the refusal of a message that no destination takes. Older nodes cannot report the
-// refusal of a single copy.
+// refusal of a single copy. A program's message is stored all the same, to be returned to the postmaster.
 func (t *Transaction) checkTaken(copies []messageCopy) error {
 	first := slices.IndexFunc(copies, func(c messageCopy) bool { return c.refusal != nil })
-	isTaken := func(c messageCopy) bool { return c.refusal == nil && len(c.accounts)+len(c.external) > 0 }
 	switch {
 	case len(copies) == 0:
 		return errNoUser
-	case first < 0, t.service.hasKeepers() && slices.ContainsFunc(copies, isTaken):
+	case first < 0, t.service.hasKeepers() && (t.program != nil || slices.ContainsFunc(copies, messageCopy.isTaken)):
 		return nil
 	}
 	return copies[first].refusal
