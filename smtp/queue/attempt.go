@@ -115,6 +115,7 @@ func (w *worker) transact(t *transaction) *client {
 
 	if slices.ContainsFunc(t.replies, reply.positive) {
 		w.speedUp(time.Since(begun))
+		w.endPause(t.message)
 	}
 
 	q.cfg.Observer.Transaction(time.Since(begun))

@@ -29,6 +29,7 @@ type hint struct {
 	retries  uint64 // QueueRetries at the time of the failure
 	token    string // for OAuth
 	count    int    // how often a message was throttled
+	pause    *pause // never changed
 }
 
 func newHintCache(retries func() uint64) *hintCache {

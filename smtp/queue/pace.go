@@ -19,8 +19,7 @@ const (
 	throttlePause = time.Second
 	// maxThrottles is how often a relay's message is put back for that before it counts as deferred.
 	maxThrottles = 8
-	// maxComplaints is the number of pauses in a row after which the destination's mail is deferred
-	// untried, for Limits.DestinationPause.
+	// maxComplaints is the number of such replies in a row after which a longer [pause] begins.
 	maxComplaints = 5
 	// A throttled destination gets messages at an interval within these bounds, until throttleAge has
 	// passed without a complaint.
@@ -70,6 +69,7 @@ type pace struct {
 	connections int       // what it seems to take; 0: no limit is known
 	interval    time.Duration
 	complaints  int   // since it last accepted a message
+	senders     []string // of those complaints
 	lastRefused int64 // the message of the last complaint
 }
 
@@ -149,7 +149,7 @@ func (w *worker) keepPace() bool {
 // speedUp probes for a higher rate after a message was accepted. Long intervals shrink faster.
 func (w *worker) speedUp(took time.Duration) {
 	w.q.paces.update(w.route, func(p *pace) {
-		p.complaints = 0
+		p.complaints, p.senders = 0, nil
 		p.interval -= max(p.interval/50, (p.interval-time.Second)/4)
 		p.took += (min(took, maxInterval) - p.took) / 4
 	})
@@ -166,9 +166,9 @@ func (w *worker) slowsDown(m storage.QueueMessage, response reply) bool {
 
 	limit := q.connectionLimit(w.route)
 	q.paces.update(w.route, func(p *pace) {
+		p.senders = withSender(p.senders, senderOf(m))
 		if p.complain(m.ID, limit) {
-			untried := localReply(451, "4.4.5", "not tried, because the server has asked for less mail: %s", response)
-			q.hints.down(w.route.paceKey(), untried, q.cfg.Now().Add(q.cfg.Limits.DestinationPause), q.hints.retries())
+			q.beginPause(w.route, p.senders, response)
 		}
 	})
 	w.drop()

@@ -39,6 +39,73 @@ func (f *fixture) wantDeferred(count int, reply string) {
 	}
 }
 
+// awaitPause waits until all recipients are put off for a reply, and returns how many have had an attempt.
+func (f *fixture) awaitPause(reply string) (tried int) {
+	f.t.Helper()
+	f.wait("the pause", func() bool {
+		tried = 0
+		return !slices.ContainsFunc(f.list(), func(e storage.QueueEntry) bool {
+			tried += min(e.Attempts, 1)
+			return e.State != storage.StateDue || !strings.Contains(e.Reply, reply) || e.Next.Sub(f.clock.Now()) < 20*time.Second
+		})
+	})
+	return tried
+}
+
+func TestRefusalsOfOneSenderDelayNoOther(t *testing.T) {
+	need.FullRun(t)
+	t.Parallel()
+	f := newFixture(t)
+	host := f.hosts(func(r *remote) {
+		r.final = func(m received) string {
+			if strings.Contains(m.mail, "SRS0") {
+				return "421 4.7.0 This message is suspicious because of its content"
+			}
+			return ""
+		}
+	})[0]
+	for range 7 {
+		f.send(sample, func(o *storage.Outbound) { o.Sender = "SRS0=spam@example.org" }, "bob@example.net")
+	}
+
+	f.start()
+	if tried := f.awaitPause("4.7.0"); tried != 5 {
+		t.Errorf("%d messages were tried, want 5", tried)
+	}
+
+	f.send(sample, func(o *storage.Outbound) { o.Account = f.alice.ID }, "customer@example.net")
+	f.wait("the colleague's letter", func() bool { return len(host.got()) == 1 })
+	if tried := f.awaitPause("4.7.0"); tried != 5 {
+		t.Errorf("%d of the doubtful messages were tried, want still 5", tried)
+	}
+}
+
+func TestOrderAfterAPause(t *testing.T) {
+	began := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	p := pause{senders: []string{"1", "2"}, began: began, quiet: began.Add(30 * time.Second), end: began.Add(time.Minute)}
+
+	var last time.Time
+	for _, c := range []struct {
+		name     string
+		account  int64
+		age      time.Duration // when the pause began
+		attempts int
+	}{
+		{"a new message", 3, -time.Second, 0},
+		{"a new message of a refused sender", 1, -time.Second, 0},
+		{"another sender's", 3, time.Second, 0},
+		{"an untried one", 1, time.Second, 0},
+		{"a refused one", 1, time.Second, 1},
+	} {
+		m := storage.QueueMessage{Account: c.account, Created: began.Add(-c.age)}
+		_, due := p.until(m, storage.QueueRecipient{Attempts: c.attempts})
+		if !p.covers(senderOf(m)) || !due.After(last) {
+			t.Errorf("%s is due at %v, want it to wait until after %v", c.name, due, last)
+		}
+		last = due
+	}
+}
+
 func TestReceiverThatAsksForLess(t *testing.T) {
 	need.FullRun(t)
 	t.Parallel()
@@ -61,9 +128,17 @@ func TestReceiverThatAsksForLess(t *testing.T) {
 	}
 
 	f.start()
-	f.wantDeferred(40, "4.7.28")
-	if refused.Load() != 5 || hosts[1].connected() > 0 {
-		t.Errorf("%d transmissions, and %d connections to the second host; want 5 and 0", refused.Load(), hosts[1].connected())
+	if tried := f.awaitPause("4.7.28"); refused.Load() != 5 || tried != 5 || hosts[1].connected() > 0 {
+		t.Errorf("%d transmissions, %d attempts, and %d connections to the second host; want 5, 5 and 0",
+			refused.Load(), tried, hosts[1].connected())
+	}
+
+	// After a minute one message finds out that the limit still holds, and the next pause takes five.
+	for _, step := range []time.Duration{90 * time.Second, 4 * time.Minute} {
+		f.clock.advance(step)
+		if tried := f.awaitPause("4.7.28"); refused.Load() != 6 || tried != 6 {
+			t.Errorf("%d transmissions, and %d messages were tried; want 6 and 6", refused.Load(), tried)
+		}
 	}
 
 	relented.Store(true)

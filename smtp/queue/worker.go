@@ -209,8 +209,8 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 		return w.deliverLocally(recipients), false
 	}
 
-	if response, paused := q.hints.whyDown(w.route.paceKey(), now); paused {
-		return w.replyAll(recipients, response), false
+	if results := w.putOff(m, recipients, now); results != nil {
+		return results, false
 	}
 	if turn, later := w.bookTurn(m, recipients[0]); later {
 		return releaseAll(recipients, turn), false

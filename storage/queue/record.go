@@ -11,6 +11,9 @@ import (
 	"trivet/storage/engine"
 )
 
+// untriedLevel is the feature level from which a released recipient stores why it was not tried.
+const untriedLevel = 19
+
 // RecordQueue records up to [MaxResults] delivery results. It returns the recipients whose results
 // were refused because their lease was lost or superseded. Repeating a call with the same request ID
 // has no effect. It changes results in place: it shortens texts, and clears what older nodes do not know.
@@ -98,6 +101,9 @@ func (r *recording) result(q QueueResult) (bool, error) {
 		_, err := r.DB.Exec(
 			"UPDATE queue_recipient SET state = 0, lease = 0, next = max(next, ?) WHERE id = ?",
 			q.Next, q.Recipient)
+		if err == nil && q.Reply != "" && r.Level >= untriedLevel {
+			_, err = r.DB.Exec("UPDATE queue_recipient SET reply = ? WHERE id = ?", q.Reply, q.Recipient)
+		}
 		return true, err
 	case OutcomeDeferred:
 		r.domains = append(r.domains, domain)
