@@ -56,7 +56,7 @@ func (n *Node) declareFeatures() []feature.Part {
 		n.notifier.Feature(),
 		n.spam.Feature().WithPages(n.mountLinks),
 		correctionpart.Feature(correction.Service{Store: n.Store, Now: n.Now, Log: n.Log}),
-		heldpart.Feature(n.Store, n.spam.Senders.Settings, n.outbound),
+		heldpart.Feature(n.Replica, n.spam.Senders.Settings),
 		n.outbound.Feature(n.smtpConfig),
 		n.davFeature(),
 		n.jmapFeature(),

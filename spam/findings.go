@@ -39,7 +39,7 @@ func (found *findings) verdicts(ctx context.Context, m *Message, policies []Poli
 	all := make([]Verdict, len(policies))
 	for i, p := range policies {
 		to := m.Recipients[i]
-		all[i] = Verdict{Recipient: to, HoldJunk: p.HoldJunk, findings: found}
+		all[i] = Verdict{Recipient: to, HoldJunk: p.HoldJunk, Unfiltered: p.Off || p.Junk >= 1, findings: found}
 
 		personal := found.personal(ctx, m, to, p)
 		if p.Off {

@@ -75,6 +75,8 @@ type Verdict struct {
 	Monitored Action `json:"monitored,omitempty"`
 	// HoldJunk is that of the recipient's policy.
 	HoldJunk bool `json:"-"`
+	// Unfiltered means that this policy puts nothing into Junk.
+	Unfiltered bool `json:"-"`
 
 	shared    []Reason // the reasons common to all recipients
 	common    float64  // the points of shared

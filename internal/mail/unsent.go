@@ -123,7 +123,7 @@ func (d *dispatch) notify(ctx context.Context, subject, text string) error {
 	}
 
 	address := d.author.Account.Address
-	return sender.SendOwn(ctx, submit.Own{Kind: submit.MailboxNotice, ID: id, To: address, Text: bytes.NewReader(raw),
+	return sender.SendOwn(ctx, submit.Own{Kind: submit.DraftNotice, ID: id, To: address, Text: bytes.NewReader(raw),
 		Domain: textutil.DomainOf(address), Trail: storage.Trail{Via: "notice"}})
 }
 

@@ -10,7 +10,7 @@ const (
 	EndUntold     = "untold"      // failed; nobody could be notified
 	EndNotWanted  = "not-wanted"  // failed; NOTIFY requested no report
 	EndNullSender = "null-sender" // failed; the null sender gets no report (RFC 5321 section 4.5.5)
-	endKept       = "kept"        // failed; the message cannot be returned, and is in a mailbox here
+	endKept       = "kept"        // failed; the sender was not told, and the message is in a mailbox here
 )
 
 // Ends returns all final outcomes.

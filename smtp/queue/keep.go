@@ -8,9 +8,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
-	"trivet/internal/mail/compose"
+	"trivet/internal/mail/keeper"
 	mailroute "trivet/internal/mail/route"
 	"trivet/internal/mail/submit"
 	"trivet/storage"
@@ -28,89 +27,211 @@ func mayBounce(m storage.QueueMessage, r storage.QueueRecipient) bool {
 	return m.Sender != "" && r.Notify.Wants(storage.NotifyFailure)
 }
 
-// keepUnreturned keeps a failed message that is in custody, unless a bounce will return all of it. It
-// reports whether that has settled the recipients.
-func (rp *reporter) keepUnreturned(ctx context.Context, m storage.QueueMessage,
-	recipients []storage.QueueRecipient, id [32]byte, reports []storage.QueueReport) (settled bool, _ error) {
-	about, err := rp.openOriginal(ctx, m)
-	if err != nil {
-		return false, err
-	}
-	defer about.body.Close()
-
-	addressee, err := rp.cfg.Store.Resolve(ctx, m.Custody.For)
-	if err != nil && !refusesReport(err) {
-		return false, err
-	}
-	bounces := mayBounce(m, recipients[0])
-	ofGroup := addressee.Route.Find(m.Custody.For).Kind == mailroute.Group // its bounces go to its owner
-	if bounces && (about.fitsBounce() || ofGroup) {
-		return false, nil
-	}
-
-	keepers, err := rp.queue.keepersWithRoom(ctx, m)
-	if err != nil || len(keepers) == 0 {
-		return false, err
-	}
-
-	text, err := about.kept(m.Custody)
-	if err != nil {
-		return false, err
-	}
-
-	if err := rp.keep(ctx, m, keepers, text, recipients[0].Junk()); err != nil {
-		return false, err
-	}
-
-	o := submit.Own{Kind: submit.Kept, ID: sha256.Sum256(append(id[:], "kept"...)), Junk: recipients[0].Junk()}
-	if !bounces {
-		o.Reports = reports
-	}
-	return !bounces, rp.tellKeepers(ctx, o, m, keepers, text, recipients)
-}
-
-// noticeSize is the room that a keeper needs beside the message, in bytes.
-const noticeSize = 4 << 10
-
 // keeperStore is a [Store] that knows who keeps mail.
 type keeperStore interface {
 	Keepers(ctx context.Context, address string, size int64) ([]storage.Account, error)
-	StoredCopy(ctx context.Context, trace string, account int64) (int64, error)
+	Arrival(ctx context.Context, c storedqueue.Custody) (keeper.Arrival, error)
+	NoteForKeepers(ctx context.Context, id [32]byte, notes []keeper.Note, reports []storage.QueueReport) error
+	Account(ctx context.Context, id int64) (storage.Account, error)
 	Level() int
 }
 
 var _ keeperStore = (*storage.Store)(nil)
 
-// keepers returns those of the account, alias or group that has passed a message on.
-func (q *Queue) keepers(ctx context.Context, c storedqueue.Custody, size int64) ([]storage.Account, error) {
-	if q.keeping == nil {
-		return nil, nil
+// failure is a report that is due for some recipients of a message in custody.
+type failure struct {
+	*reporter
+	message    storage.QueueMessage
+	recipients []storage.QueueRecipient
+	id         [32]byte
+	reports    []storage.QueueReport
+
+	arrival keeper.Arrival
+}
+
+// settle decides for the address that has passed the message on. It reports whether that has taken the
+// place of the sender's report.
+func (f *failure) settle(ctx context.Context, kind storage.Notice) (settled bool, err error) {
+	if f.arrival, err = f.queue.keeping.Arrival(ctx, f.message.Custody); err != nil {
+		return false, err
 	}
 
-	address := cmp.Or(c.For, c.Target)
+	served, err := f.outsiderIsServed(ctx)
+	switch {
+	case err != nil:
+		return false, err
+	case kind == storage.NoticeDelayed && served && f.queue.keeping.Level() >= keeper.Level:
+		return true, f.tell(ctx, nil, f.reports)
+	case kind == storage.NoticeDelayed:
+		return false, nil
+	case served:
+		return true, f.tellOfTarget(ctx)
+	}
+	return f.keepUnreturned(ctx)
+}
+
+// tellOfTarget tells those who can mend the target, in place of the sender.
+func (f *failure) tellOfTarget(ctx context.Context) error {
+	by, keepers, err := f.keepers(ctx)
+	if err != nil {
+		return err
+	}
+
+	notes, err := f.notes(ctx, by, keepers, keeper.Failed)
+	if err != nil {
+		return err
+	}
+	return f.tell(ctx, notes, f.reports)
+}
+
+// outsiderIsServed reports whether a report would tell somebody outside that an address has failed, although
+// one of its readers has got the message.
+func (f *failure) outsiderIsServed(ctx context.Context) (bool, error) {
+	m, r := f.message, f.recipients[0]
+	if !mayBounce(m, r) || m.Account != 0 || len(f.arrival.Copies) == 0 {
+		return false, nil
+	}
+
+	written, err := f.writtenAddress(ctx, m, r)
+	if err != nil || written == "" {
+		return false, err
+	}
+	if outside, err := f.senderIsOutside(ctx); err != nil || !outside {
+		return false, err
+	}
+
+	way, err := f.arrival.RouteTo(ctx, written, f.queue.routeOf)
+	if err != nil {
+		return false, err
+	}
+	if refusing := way.From(r.Address); len(refusing) > 0 { // a group, whose members have not got it that way
+		way = way.Until(func(s mailroute.Step) bool { return s.Address == r.Address })
+	}
+	return slices.ContainsFunc(f.arrival.Along(way), func(c keeper.Copy) bool { return !c.Disabled && !c.Junk && !c.Trash }), nil
+}
+
+func (f *failure) senderIsOutside(ctx context.Context) (bool, error) {
+	sender, err := f.cfg.ReturnTo(ctx, f.message.Sender)
+	if err != nil || sender == "" {
+		return false, err
+	}
+
+	to, err := f.cfg.Store.Resolve(ctx, sender)
+	if err != nil && !refusesReport(err) {
+		return false, err
+	}
+	return !to.Local && to.Shared == "", nil
+}
+
+// routeOf returns the route of an address, which is empty unless it is hosted.
+func (q *Queue) routeOf(ctx context.Context, address string) (mailroute.Route, error) {
 	to, err := q.cfg.Store.Resolve(ctx, address)
 	if err != nil && !refusesReport(err) {
 		return nil, err
 	}
-	if to.Route.Find(address).Kind != mailroute.Group { // a group's copy is for many members
-		address = cmp.Or(cmp.Or(to.Route.Forwarders()[c.Target]...), address)
-	}
-	return q.keeping.Keepers(ctx, address, size)
+	return to.Route, nil
 }
 
-// keepersWithRoom passes over keepers who have no room for a message, unless one of them has it already.
-func (q *Queue) keepersWithRoom(ctx context.Context, m storage.QueueMessage) ([]storage.Account, error) {
-	keepers, err := q.keepers(ctx, m.Custody, 0)
+// keepUnreturned keeps the message, unless a bounce will return all of it, or it is a post that a group has
+// refused and a member has. It reports whether that has settled the recipients.
+func (f *failure) keepUnreturned(ctx context.Context) (settled bool, _ error) {
+	m := f.message
+	about, err := f.openOriginal(ctx, m)
+	if err != nil {
+		return false, err
+	}
+	defer about.body.Close()
+
+	way, err := f.queue.routeOf(ctx, m.Custody.For)
+	if err != nil {
+		return false, err
+	}
+	bounces := mayBounce(m, f.recipients[0])
+	ofGroup := way.Find(m.Custody.For).Kind == mailroute.Group // its bounces go to its owner
+	if bounces && (about.fitsBounce() || ofGroup) {
+		return false, nil
+	}
+
+	isRead := slices.ContainsFunc(f.arrival.Along(way), func(c keeper.Copy) bool { return !c.Disabled })
+	if ofGroup && m.Custody.Target == m.Custody.For && isRead {
+		return true, f.tell(ctx, nil, f.reports)
+	}
+
+	by, keepers, err := f.keepers(ctx)
+	if err != nil || len(keepers) == 0 {
+		return false, err
+	}
+	fate, err := f.keep(ctx, about, keepers, isRead)
+	if err != nil {
+		return false, err
+	}
+
+	notes, err := f.notes(ctx, by, keepers, fate)
+	if err != nil {
+		return false, err
+	}
+	if bounces {
+		return false, f.tell(ctx, notes, nil)
+	}
+	return true, f.tell(ctx, notes, f.reports)
+}
+
+// keep stores the message for those of some keepers who have no copy. isRead says that a reader of its
+// address has one.
+func (f *failure) keep(ctx context.Context, about *original, keepers []storage.Account, isRead bool) (keeper.Fate, error) {
+	m := f.message
+	lacking := slices.DeleteFunc(slices.Clone(keepers), func(a storage.Account) bool { return f.arrival.Has(a.ID) })
+	onlyHeader := m.Custody.Returns != "" && !m.Custody.Bounce && about.returnsOnlyHeader()
+	if len(lacking) == 0 || onlyHeader && isRead {
+		return keeper.Failed, nil
+	}
+
+	text, err := about.kept(m.Custody)
+	if err != nil {
+		return "", err
+	}
+
+	var ids []int64
+	for _, a := range lacking {
+		ids = append(ids, a.ID)
+	}
+	err = f.cfg.Submitter.SendOwn(ctx, submit.Own{Kind: submit.Kept, ID: sha256.Sum256(fmt.Append(nil, "keep ", m.Custody.Trace, ids)),
+		Text: text, Target: &storage.Recipient{Accounts: lacking}, Junk: f.recipients[0].Junk(),
+		Trail: storage.Trail{ID: m.Custody.Trace, Sender: m.Sender, Via: storedqueue.ViaQueue}})
+	if onlyHeader {
+		return keeper.Lost, err
+	}
+	return keeper.Kept, err
+}
+
+// forwarder returns the step of the account, alias or group that has passed a message on. It has
+// only the address if that is no longer hosted.
+func (q *Queue) forwarder(ctx context.Context, c storedqueue.Custody) (mailroute.Step, error) {
+	address := cmp.Or(c.For, c.Target)
+	way, err := q.routeOf(ctx, address)
+	if err != nil {
+		return mailroute.Step{}, err
+	}
+	if way.Find(address).Kind != mailroute.Group { // a group's copy is for many members
+		address = cmp.Or(cmp.Or(way.Forwarders()[c.Target]...), address)
+	}
+
+	step := way.Find(address)
+	step.Address = address
+	return step, nil
+}
+
+// keepers returns those of the address that has passed a message on.
+func (q *Queue) keepers(ctx context.Context, c storedqueue.Custody) ([]storage.Account, error) {
+	if q.keeping == nil {
+		return nil, nil
+	}
+
+	by, err := q.forwarder(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-
-	for _, keeper := range keepers {
-		if stored, err := q.keeping.StoredCopy(ctx, m.Custody.Trace, keeper.ID); err != nil || stored != 0 {
-			return keepers, err
-		}
-	}
-	return q.keepers(ctx, m.Custody, m.Size+noticeSize)
+	return q.keeping.Keepers(ctx, by.Address, 0)
 }
 
 // kept returns the message that is in custody, without the bounce that may enclose it.
@@ -132,85 +253,11 @@ func (o *original) kept(c storedqueue.Custody) (*io.SectionReader, error) {
 	return text, nil
 }
 
-// keep stores a message for those of its keepers who have no copy.
-func (rp *reporter) keep(ctx context.Context, m storage.QueueMessage, keepers []storage.Account,
-	text *io.SectionReader, junk bool) error {
-	var to storage.Recipient
-	var ids []int64
-	for _, keeper := range keepers {
-		stored, err := rp.queue.keeping.StoredCopy(ctx, m.Custody.Trace, keeper.ID)
-		if err != nil {
-			return err
-		}
-		if stored == 0 {
-			to.Accounts, ids = append(to.Accounts, keeper), append(ids, keeper.ID)
-		}
-	}
-	if len(ids) == 0 {
-		return nil
-	}
-
-	return rp.cfg.Submitter.SendOwn(ctx, submit.Own{Kind: submit.Kept, ID: sha256.Sum256(fmt.Append(nil, "keep ", m.Custody.Trace, ids)),
-		Text: io.NewSectionReader(text, 0, text.Size()), Target: &to, Junk: junk,
-		Trail: storage.Trail{ID: m.Custody.Trace, Sender: m.Sender, Via: storedqueue.ViaQueue}})
-}
-
-// tellKeepers explains why a message is in their mailboxes. The notice also follows their forwards, unless it
-// is about junk, or about what may be such a notice that has come back.
-func (rp *reporter) tellKeepers(ctx context.Context, o submit.Own, m storage.QueueMessage,
-	keepers []storage.Account, text *io.SectionReader, failed []storage.QueueRecipient) error {
-	raw, err := rp.keptNotice(ctx, m, keepers[0], text, failed)
-	if err != nil {
-		return err
-	}
-
-	const loop = "5.4.6"
-	follows := !o.Junk && (m.Sender != "" || m.Custody.Enclosed || forPostmaster(failed[0])) && !strings.Contains(failed[0].Reply, loop)
-	o.Target = &storage.Recipient{Accounts: slices.Clone(keepers)}
-	for _, keeper := range keepers {
-		to, err := rp.cfg.Store.Resolve(ctx, keeper.Address)
-		if err != nil {
-			return err
-		}
-		if follows {
-			o.Target.Accounts = append(o.Target.Accounts, to.Accounts...)
-			o.Target.Remote = append(o.Target.Remote, to.Remote...)
-		}
-	}
-
-	o.Text, o.Trail.Via = bytes.NewReader(raw), storedqueue.ViaKeeperReport
-	return rp.cfg.Submitter.SendOwn(ctx, o)
-}
-
-// keptNotice returns the signed notice that a message was kept.
-func (rp *reporter) keptNotice(ctx context.Context, m storage.QueueMessage, keeper storage.Account,
-	text *io.SectionReader, failed []storage.QueueRecipient) ([]byte, error) {
-	kept, err := message.Scan(io.NewSectionReader(text, 0, maxReturnedHeader))
-	if err != nil {
-		return nil, err
-	}
-
-	words := cmp.Or(wordsIn(rp.cfg.Language(ctx, keeper.ID)), &english)
-	title := (&reportText{about: subjectOf(kept)}).title()
-	body := fmt.Sprintf(words.kept, title, keeper.Address, m.Custody.Trace) + "\n\n"
-	for _, r := range failed {
-		body += fmt.Sprintf("<%s>: %s\n", r.Address, quoteReply(r))
-	}
-
-	notice := rp.newMessage("postmaster@"+rp.cfg.Hostname, keeper.Address, words.keptSubject+title, "auto-generated")
-	notice.Body = compose.Text(body)
-	thread(notice, kept)
-	return rp.signed(ctx, notice)
-}
-
-// subjectOf returns the message that a bounce encloses, or else m.
-func subjectOf(m *message.Message) *message.Message {
-	for _, part := range m.Root.Children {
-		if m.Root.Subtype == "report" && part.Envelope != nil {
-			return &message.Message{Envelope: part.Envelope}
-		}
-	}
-	return m
+// returnsOnlyHeader reports whether the message is a bounce with a header in place of its message.
+func (o *original) returnsOnlyHeader() bool {
+	return slices.ContainsFunc(o.structure.Root.Children, func(p *message.Part) bool {
+		return p.Subtype == "rfc822-headers" || p.Subtype == "global-headers"
+	})
 }
 
 // fitsBounce reports whether a bounce is sure to return the whole message.

@@ -2,10 +2,13 @@ package queue
 
 import (
 	"crypto/sha256"
+	"slices"
 	"strings"
 	"testing"
 
+	"trivet/internal/mail/keeper"
 	"trivet/storage"
+	"trivet/storage/engine"
 )
 
 const foreignMessage = "From: Carl <carl@example.com>\r\nSubject: offer\r\n\r\ntext\r\n"
@@ -26,21 +29,30 @@ func (f *fixture) passOn(raw, sender string, notify storage.Notify, alsoTo ...in
 	f.must(err)
 }
 
+// fates returns those in the notes for keepers.
+func (f *fixture) fates() string {
+	f.t.Helper()
+	fates, err := engine.List(f.t.Context(), f.Core.(*engine.Engine), "SELECT fate FROM keeper_note ORDER BY id", engine.FirstText)
+	f.must(err)
+	return strings.Join(fates, " ")
+}
+
 func TestMailThatCannotBeReturnedIsKept(t *testing.T) {
 	large := foreignMessage + strings.Repeat("a line of a large message\r\n", maxReturned/20)
 	for name, c := range map[string]struct {
 		raw, sender           string
 		notify                storage.Notify
 		takesBounces, hasCopy bool
-		stored, sent          int // sent counts bounces, and notices that follow the forward
+		bounces               int
+		fate                  keeper.Fate // in the note for the keeper
 	}{
-		"returned":       {raw: foreignMessage, sender: "carl@example.com", takesBounces: true, sent: 1},
-		"bounce refused": {raw: foreignMessage, sender: "carl@example.com", stored: 2},
-		"too large":      {raw: large, sender: "carl@example.com", takesBounces: true, stored: 2, sent: 2},
-		"null sender":    {raw: foreignMessage, stored: 2},
-		"has a copy":     {raw: foreignMessage, sender: "carl@example.com", hasCopy: true, stored: 2},
+		"returned":       {raw: foreignMessage, sender: "carl@example.com", takesBounces: true, bounces: 1},
+		"bounce refused": {raw: foreignMessage, sender: "carl@example.com", fate: keeper.Kept},
+		"too large":      {raw: large, sender: "carl@example.com", takesBounces: true, bounces: 1, fate: keeper.Kept},
+		"null sender":    {raw: foreignMessage, fate: keeper.Kept},
+		"has a copy":     {raw: foreignMessage, sender: "carl@example.com", hasCopy: true, fate: keeper.Failed},
 		"forged sender": {raw: foreignMessage, sender: "carl@example.com", notify: storage.NotifyNever,
-			takesBounces: true, stored: 2, sent: 1},
+			takesBounces: true, fate: keeper.Kept},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -63,12 +75,13 @@ func TestMailThatCannotBeReturnedIsKept(t *testing.T) {
 			f.start()
 			f.drained()
 
-			stored := f.inbox()
-			if len(stored) != c.stored || len(relay.got()) != c.sent {
-				t.Fatalf("%d messages are stored and %d sent, want %d and %d", len(stored), len(relay.got()), c.stored, c.sent)
+			want := []string{c.raw}
+			if c.fate == "" {
+				want = nil
 			}
-			if c.stored == 2 && (stored[0] != c.raw || !strings.Contains(stored[1], "Subject: Kept here: offer")) {
-				t.Errorf("the mailbox has %.600q, want the message and a notice", stored)
+			if stored := f.inbox(); !slices.Equal(stored, want) || len(relay.got()) != c.bounces || f.fates() != string(c.fate) {
+				t.Errorf("the mailbox has %.300q, %d bounces were sent, and the notes say %q; want %.300q, %d and %q",
+					stored, len(relay.got()), f.fates(), want, c.bounces, c.fate)
 			}
 		})
 	}
@@ -93,7 +106,25 @@ func TestUserKeepsTheBounceOfAColleaguesForward(t *testing.T) {
 	f.start()
 	f.drained()
 
-	if stored := f.inbox(); len(stored) != 2 || !strings.Contains(stored[0], "Subject: Undelivered: offer") {
-		t.Errorf("the mailbox has %.600q, want the bounce and a notice", stored)
+	if stored := f.inbox(); len(stored) != 1 || !strings.Contains(stored[0], "Subject: Undelivered: offer") || f.fates() != "kept" {
+		t.Errorf("the mailbox has %.600q, and the notes say %q; want the bounce and a note", stored, f.fates())
+	}
+}
+
+// olderStore is that of a cluster with a node of 0.5.0.
+type olderStore struct{ *storage.Store }
+
+func (olderStore) Level() int { return keeper.Level - 1 }
+
+func TestKeeperIsToldBesideOlderNodes(t *testing.T) {
+	f := newFixture(t)
+	f.smarthost(storage.QueueRoute{}, answering("RCPT", "550 5.1.1 No such user"))
+	f.passOn(foreignMessage, "carl@example.com", storage.NotifyNever)
+	f.start(func(c *Config) { c.Store = olderStore{f.Store} })
+	f.drained()
+
+	stored := f.inbox()
+	if len(stored) != 2 || stored[0] != foreignMessage || !strings.Contains(stored[1], "Subject: Kept here: 1") || f.fates() != "" {
+		t.Errorf("the mailbox has %.600q, and the notes say %q; want the message, a notice and no note", stored, f.fates())
 	}
 }

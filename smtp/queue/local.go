@@ -17,18 +17,13 @@ import (
 // deliverOne delivers to a local recipient: an account whose mailbox was full, or an address whose
 // domain became hosted after the message was queued.
 func (w *worker) deliverOne(r storage.QueueRecipient) reply {
-	kind := submit.Rerouted
-	to, err := w.q.cfg.Store.Resolve(w.ctx, r.Address)
-	if accounts := waitingFor(r, to); accounts != nil {
-		kind, to = submit.Waited, storage.Recipient{Accounts: accounts}
-	}
-
+	kind, to, err := w.localTarget(r)
 	switch {
 	case err != nil:
 		return w.localFailure(r, err)
 	case !to.Known(), r.Notify&storedqueue.NotifyMissing != 0: // not even the catch-all gets that
 		return localReply(550, "5.1.1", "there is no mailbox %s", r.Address)
-	case to.Full(0):
+	case to.Full(0) && kind != submit.KeptWaited:
 		return mailboxFull
 	}
 
@@ -36,6 +31,27 @@ func (w *worker) deliverOne(r storage.QueueRecipient) reply {
 		return w.localFailure(r, err)
 	}
 	return localReply(250, "2.0.0", "delivered here")
+}
+
+// localTarget returns who gets the message for a local recipient today, and as which kind of mail.
+func (w *worker) localTarget(r storage.QueueRecipient) (kind submit.Kind, to storage.Recipient, _ error) {
+	m, err := w.message(r.QueueID)
+	if err != nil {
+		return kind, to, err
+	}
+	if m.Kept && r.Mailbox() && w.q.keeping != nil {
+		to.Accounts, err = w.q.keeping.Keepers(w.ctx, r.Address, 0)
+		return submit.KeptWaited, to, err
+	}
+
+	to, err = w.q.cfg.Store.Resolve(w.ctx, r.Address)
+	if accounts := waitingFor(r, to); accounts != nil {
+		return submit.Waited, storage.Recipient{Accounts: accounts}, err
+	}
+	if m.Account == 0 && m.Return == storage.ReturnHeaders { // its text is secret
+		return submit.LoginLink, to, err
+	}
+	return submit.Rerouted, to, err
 }
 
 // localFailure returns the reply for a group's refusal, or the one that defers a local recipient after an error
@@ -98,7 +114,7 @@ func (w *worker) put(r storage.QueueRecipient, kind submit.Kind, to storage.Reci
 		Text: io.NewSectionReader(body, 0, body.Size()), Target: &to, Junk: r.Junk(),
 		Trail: storage.Trail{ID: m.TraceID, Sender: m.Sender, Via: storedqueue.ViaQueue},
 		UTF8:  m.UTF8, RequireTLS: m.RequireTLS, Submitter: m.Account, Notify: r.Notify.Reports()}
-	if kind == submit.Rerouted {
+	if kind == submit.Rerouted || kind == submit.LoginLink {
 		o.To = r.Address
 	}
 	return w.q.cfg.Submitter.SendOwn(w.ctx, o)

@@ -68,9 +68,9 @@ type pace struct {
 	throttled   time.Time // when the destination last asked for less
 	connections int       // what it seems to take; 0: no limit is known
 	interval    time.Duration
-	complaints  int   // since it last accepted a message
+	complaints  int      // since it last accepted a message
 	senders     []string // of those complaints
-	lastRefused int64 // the message of the last complaint
+	lastRefused int64    // the message of the last complaint
 }
 
 // paces holds the pace of each relay and of throttled MX hosts, by [route.paceKey]. All workers share it.

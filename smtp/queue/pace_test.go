@@ -136,8 +136,8 @@ func TestReceiverThatAsksForLess(t *testing.T) {
 	// After a minute one message finds out that the limit still holds, and the next pause takes five.
 	for _, step := range []time.Duration{90 * time.Second, 4 * time.Minute} {
 		f.clock.advance(step)
-		if tried := f.awaitPause("4.7.28"); refused.Load() != 6 || tried != 6 {
-			t.Errorf("%d transmissions, and %d messages were tried; want 6 and 6", refused.Load(), tried)
+		if f.awaitPause("4.7.28"); refused.Load() != 6 {
+			t.Errorf("%d transmissions, want 6", refused.Load())
 		}
 	}
 

@@ -174,8 +174,10 @@ func (rp *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 		fmt.Fprintf(h, " %d", r.ID)
 	}
 
-	if kind == storage.NoticeFailed && inCustody(m, recipients[0]) && recipients[0].Reply != storage.DroppedReply {
-		settled, err := rp.keepUnreturned(ctx, m, recipients, [32]byte(h.Sum(nil)), reports)
+	isFailure := kind == storage.NoticeFailed || kind == storage.NoticeDelayed
+	if isFailure && rp.queue.keeping != nil && inCustody(m, recipients[0]) && recipients[0].Reply != storage.DroppedReply {
+		f := failure{reporter: rp, message: m, recipients: recipients, id: [32]byte(h.Sum(nil)), reports: reports}
+		settled, err := f.settle(ctx, kind)
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"trivet/internal/mail/compose"
 	"trivet/storage"
 )
 
@@ -214,12 +215,14 @@ func TestReadersChangeNothing(t *testing.T) {
 	f.must(err)
 	shared, err := f.Resolve(ctx, "both@example.org")
 	f.must(err)
-	slices.SortFunc(shared.Accounts, func(a, b storage.Account) int { return int(b.ID - a.ID) }) // not as readers returns them
+	slices.SortFunc(shared.Accounts, func(a, b storage.Account) int { return int(b.ID - a.ID) }) // not as a delivery sorts them
 	first := shared.Accounts[0].ID
-	got, _, err := f.queue().reports.readers(ctx, "both@example.org")
-	f.must(err)
+	rp := f.queue().reports
+	report := rp.newMessage("postmaster@example.org", "both@example.org", "Report", "auto-replied")
+	report.Body = compose.Text("text")
+	f.must(rp.deliver(ctx, report, "both@example.org", "", [32]byte{1}, nil))
 
-	if len(got) != 2 || shared.Accounts[0].ID != first {
-		t.Errorf("%d readers; what others read was sorted", len(got))
+	if got := len(f.inbox()); got != 1 || shared.Accounts[0].ID != first {
+		t.Errorf("Alice has %d reports, and the first reader is %d; want 1 and %d", got, shared.Accounts[0].ID, first)
 	}
 }

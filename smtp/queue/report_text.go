@@ -27,9 +27,6 @@ type words struct {
 	sent      string
 	date      string // layout of time.Format
 	details   string
-
-	keptSubject string
-	kept        string // takes the subject, the mailbox and the trace ID
 }
 
 var english = words{
@@ -96,10 +93,6 @@ var english = words{
 	sent:      "Sent: ",
 	date:      "Monday, 2 January 2006, 15:04 (MST)",
 	details:   "Details for administrators",
-
-	keptSubject: "Kept here: ",
-	kept: "The message \"%s\" could be neither passed on nor returned whole to its sender. You " +
-		"find it, or the next server's report, in the mailbox of %s. Your administrator finds the details with 'trivet trace %s'.",
 }
 
 var german = words{
@@ -170,10 +163,6 @@ var german = words{
 	sent:      "Gesendet: ",
 	date:      "02.01.2006, 15:04 (MST)",
 	details:   "Einzelheiten für Administratoren",
-
-	keptSubject: "Hier behalten: ",
-	kept: "Die Nachricht „%s“ ließ sich weder weitergeben noch vollständig zurücksenden. Sie oder der " +
-		"Bericht des nächsten Servers liegt im Postfach von %s. Einzelheiten findet Ihr Administrator mit 'trivet trace %s'.",
 }
 
 // wordsIn returns the texts for a language tag such as de-AT, or nil if there are none.

@@ -50,7 +50,8 @@ func (q *Queue) resultOf(m storage.QueueMessage, r storage.QueueRecipient, remot
 		result.Verdict = bounce.Judge(response.command, result.Reply, m.Sender)
 		result.Outcome = storage.OutcomeFailed
 		result.Notice = notice(m, r, storage.NotifyFailure, storage.NoticeFailed)
-	case age >= q.cfg.Limits.Expire && r.Attempts+1 >= minAttempts(q.cfg.Limits.Expire) && !q.cfg.Held(work.Destructive):
+	case age >= q.cfg.Limits.Expire && r.Attempts+1 >= minAttempts(q.cfg.Limits.Expire) && !q.cfg.Held(work.Destructive) &&
+		!(m.Kept && r.Mailbox()):
 		result.Outcome = storage.OutcomeFailed
 		result.Notice = notice(m, r, storage.NotifyFailure, storage.NoticeFailed)
 		result.Reply = expiredPrefix + result.Reply

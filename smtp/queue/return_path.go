@@ -57,7 +57,7 @@ func (q *Queue) keeperPath(ctx context.Context, m storage.QueueMessage) (string,
 		}
 	}
 
-	keepers, err := q.keepers(ctx, m.Custody, 0)
+	keepers, err := q.keepers(ctx, m.Custody)
 	if err != nil || len(keepers) == 0 || q.cfg.KeeperAddress == nil || q.keeping.Level() < mailroute.KeeperLevel {
 		return m.Sender, err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/held"
 	"trivet/internal/mail/mailindex/changelog"
 	"trivet/internal/mail/mailindex/thread"
 	"trivet/storage/engine"
@@ -290,6 +291,8 @@ func transfer(t *engine.Tx, b transferBody, move bool) (any, error) {
 	}
 	if dest.AccountID != source.AccountID {
 		err = Charge(t, "move", source.AccountID, -size, -int64(len(moved)))
+	} else if source.SpecialUse == UseJunk && dest.SpecialUse == UseTrash {
+		err = emitDeleted(t, held.Deleted{Account: source.AccountID, ToTrash: true}, moved)
 	}
 	return out, err
 }
@@ -488,16 +491,17 @@ func applyExpunge(t *engine.Tx, b expunge) (any, error) {
 	if len(b.UIDs) == 0 {
 		b.UIDs = []Range{{1, 1<<32 - 1}}
 	}
-	return expungeFrom(t, b, deletedItems)
+	return expungeFrom(t, b, deletedItems, true)
 }
 
 func applyRemoveItems(t *engine.Tx, b expunge) (any, error) {
-	_, err := expungeFrom(t, b, allItems)
+	_, err := expungeFrom(t, b, allItems, false)
 	return nil, err
 }
 
-// expungeFrom removes messages among [allItems] or [deletedItems], and returns their UIDs.
-func expungeFrom(t *engine.Tx, b expunge, from string) ([]uint32, error) {
+// expungeFrom removes messages among [allItems] or [deletedItems], and returns their UIDs. byUser says
+// that it is not the server's own cleaning.
+func expungeFrom(t *engine.Tx, b expunge, from string, byUser bool) ([]uint32, error) {
 	m, err := findMailbox(t, "expunge", b.Mailbox)
 	if err != nil {
 		return nil, err
@@ -516,5 +520,15 @@ func expungeFrom(t *engine.Tx, b expunge, from string) ([]uint32, error) {
 	for i, g := range gone {
 		out[i] = uint32(g.uid)
 	}
+	if byUser && (m.SpecialUse == UseJunk || m.SpecialUse == UseTrash) {
+		return out, emitDeleted(t, held.Deleted{Account: m.AccountID}, gone)
+	}
 	return out, nil
+}
+
+func emitDeleted(t *engine.Tx, e held.Deleted, items []transferred) error {
+	for _, m := range items {
+		e.Messages = append(e.Messages, held.Item{Content: m.Message, Thread: []byte(m.thread)})
+	}
+	return engine.Emit(t, e)
 }

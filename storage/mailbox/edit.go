@@ -25,7 +25,7 @@ func editMessages(t *engine.Tx, e edit.Messages) (err error) {
 	case edit.Copy, edit.Move:
 		_, err = transfer(t, transferBody{a.Mailbox, uids, a.Dest, e.Guest}, a.Op == edit.Move)
 	case edit.Remove:
-		_, err = applyRemoveItems(t, expunge{a.Mailbox, uids})
+		_, err = expungeFrom(t, expunge{a.Mailbox, uids}, allItems, true)
 	default:
 		err = engine.Fail("change messages", engine.KindInvalid, "the operation is unknown")
 	}

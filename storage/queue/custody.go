@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/keeper"
 	"trivet/storage/engine"
 )
 
@@ -19,6 +20,7 @@ type Custody struct {
 	Target   string // the first address to which the message was passed on
 	Bounce   bool   // the queued mail is the bounce
 	Enclosed bool   // that bounce encloses another server's message
+	Returns  string // if a later server has returned the message, its first trace, or [keeper.Unknown]
 
 	// Deprecated: These are no longer set; the directory chooses who keeps a message.
 	Full          bool
@@ -59,6 +61,10 @@ func lastIDBeside(id int64) int64 { return id - id%engine.IDsPerCommand + engine
 func (r *TrailRow) custody(isBounce bool) Custody {
 	custody := Custody{Trace: r.ID, For: r.onFor, Bounce: isBounce, Enclosed: isBounce}
 	custody.Target, _, _ = strings.Cut(r.Queued, "\n")
+
+	if rest, returned := strings.CutPrefix(r.Verdict, keeper.Returns); returned {
+		custody.Returns, _, _ = strings.Cut(rest, ";")
+	}
 
 	// A user needs the bounce itself, also that of a colleague's forward. Via ends with the login.
 	login := r.Via[strings.LastIndexByte(r.Via, ' ')+1:]

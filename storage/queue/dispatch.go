@@ -42,6 +42,7 @@ type (
 		Feedback   *feedback                 `cbor:"21,keyasint,omitempty"`
 		Receipt    *inbound.Receipt          `cbor:"80,keyasint,omitempty"`
 		Held       []heldCopy                `cbor:"90,keyasint,omitempty"`
+		Kept       bool                      `cbor:"91,keyasint,omitempty"`
 	}
 	trailStart struct {
 		ID      string `cbor:"1,keyasint"`
@@ -90,9 +91,11 @@ type (
 // sender and recipients, layout 4 labels, calendar parts and forwards, and layout 5 the subject,
 // the author and the rules for the trace, and the results of scripts. Layout 6 adds feedback, and
 // layout 7 the route, read receipts and the verdicts of bounces. Layout 8 adds held copies and wanted steps,
-// and layout 9 refused recipients and copies that are held beside a mailbox.
+// and layout 9 refused recipients and copies that are held beside a mailbox. Layout 10 adds kept mail.
 func (b dispatch) Layout() uint8 {
 	switch {
+	case b.Kept:
+		return 10
 	case len(b.refused()) > 0, slices.ContainsFunc(b.Held, func(c heldCopy) bool { return c.Hold.Stored }):
 		return 9
 	case len(b.Held) > 0, b.Route.Wanted():
@@ -123,6 +126,7 @@ const (
 	optionTLSNo
 	optionSubscribed
 	optionReturnPath
+	optionKept
 	optionReturn = 3
 )
 
@@ -132,7 +136,7 @@ func (o *Outbound) options() int64 {
 		on  bool
 		bit int64
 	}{{o.UTF8, optionUTF8}, {o.EightBit, optionEightBit}, {o.RequireTLS, optionRequireTLS},
-		{o.TLSNo, optionTLSNo}, {o.Subscribed, optionSubscribed}, {o.OwnReturnPath, optionReturnPath}} {
+		{o.TLSNo, optionTLSNo}, {o.Subscribed, optionSubscribed}, {o.OwnReturnPath, optionReturnPath}, {o.kept, optionKept}} {
 		if option.on {
 			n |= option.bit
 		}
@@ -163,7 +167,7 @@ func (s *Store) propose(
 func (s *Store) dispatchOf(d Delivery) (dispatch, error) {
 	body := dispatch{Content: s.engine.Record(d.Content), Accounts: d.accounts(),
 		Trail: s.startOfTrail(d), Submission: d.Submission, Answer: d.Answer, Junk: d.Junk,
-		Verdicts: d.Verdicts}
+		Verdicts: d.Verdicts, Kept: s.exceedsQuotas(d)}
 	s.addDecisions(&body, d)
 
 	if slices.ContainsFunc(d.Route, route.Step.Passes) && s.engine.Allows(kindDispatch, 7) {
@@ -358,7 +362,7 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 	if err := b.emitEvents(t, id, stored, delivered); err != nil {
 		return nil, err
 	}
-	return out, markReported(t, b.Reports)
+	return out, markReported(t, b.Reports, "")
 }
 
 // admitDispatch enforces and updates the submission limits, the marks of scripts and the record of

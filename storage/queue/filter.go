@@ -160,7 +160,7 @@ func (b *dispatch) store(t *engine.Tx, message, account int64) (placed placement
 		return b.storePlanned(t, message, b.Plans[i], placed.to)
 	}
 
-	if err := mailbox.Charge(t, opDispatch, account, b.Content.Size, 1); err != nil {
+	if err := b.charge(t, account); err != nil {
 		return placed, err
 	}
 	placed.uid, err = mailbox.AddItem(t, placed.to, b.item(message, placed.filing.Flags, placed.filing.Keywords))
@@ -182,7 +182,7 @@ func (b *dispatch) storePlanned(
 	}
 
 	for i, c := range p.Copies {
-		to, uid, err := addCopy(t, p.Account, c, standard, b.item(message, c.Flags, c.Keywords))
+		to, uid, err := b.addCopy(t, p.Account, c, standard, b.item(message, c.Flags, c.Keywords))
 		if err != nil {
 			return placed, err
 		}
@@ -199,10 +199,10 @@ func (b *dispatch) storePlanned(
 }
 
 // addCopy stores a copy in its mailbox, or in standard if it names none or that has been deleted.
-func addCopy(
+func (b *dispatch) addCopy(
 	t *engine.Tx, account int64, c scripts.Copy, standard mailbox.Target, item mailbox.NewItem,
 ) (to mailbox.Target, uid int64, err error) {
-	if err := mailbox.Charge(t, opDispatch, account, item.Size, 1); err != nil {
+	if err := b.charge(t, account); err != nil {
 		return to, 0, err
 	}
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/internal/mail/held"
+	"trivet/internal/mail/keeper"
 	"trivet/internal/mail/mailtrace"
 	"trivet/internal/mail/route"
 	"trivet/storage/directory"
@@ -37,13 +38,23 @@ func (s *Store) heldPart() engine.Part {
 			`CREATE INDEX held_copy_reader ON held_copy (reader, copy)`,
 			`CREATE INDEX held_copy_untold ON held_copy (reader) WHERE untold`,
 			`CREATE INDEX held_copy_rescued ON held_copy (id) WHERE rescued`,
+		}}, {Version: 53, Piece: 2, SQL: []string{
+			// The accounts that have a held message in Junk, with its content there. saved means that the account
+			// has copied it to another. When the last of them has deleted it, deleted asks for its removal.
+			`CREATE TABLE held_reader (account_id INTEGER NOT NULL, copy INTEGER NOT NULL, held INTEGER NOT NULL,
+			saved INTEGER NOT NULL DEFAULT 0, PRIMARY KEY (account_id, copy, held)) STRICT, WITHOUT ROWID`,
+			`CREATE INDEX held_reader_held ON held_reader (held)`,
+			`ALTER TABLE held_copy ADD COLUMN deleted INTEGER NOT NULL DEFAULT 0`,
+			`CREATE INDEX held_copy_deleted ON held_copy (id) WHERE deleted`,
 		}}},
 		Tables: []engine.Table{{Rank: 920, Name: "held_copy", Key: "id", HoldsMessages: true, Names: []string{"on_for"},
 			Mentions: engine.SQLMentions("SELECT DISTINCT on_for, 'held mail' FROM held_copy WHERE instr(on_for, ?)", ""),
 			Export: `SELECT h.created, author, subject, recipients FROM held_copy h
-				JOIN account a ON a.address = on_for WHERE a.id = ? AND h.id > a.id`}},
-		Commands:  heldCommands,
-		Triggers:  []engine.Trigger{engine.On(eraseHeld), engine.On(eraseHeldTenure), engine.On(markRescued)},
+				JOIN account a ON a.address = on_for WHERE a.id = ? AND h.id > a.id`},
+			{Rank: 1161, Name: "held_reader", Key: "account_id, copy, held", OfAccount: true, Transient: true}},
+		Commands: heldCommands,
+		Triggers: []engine.Trigger{engine.On(eraseHeld), engine.On(eraseHeldTenure), engine.On(markRescued),
+			engine.On(markDeleted), engine.On(markSaved), engine.On(adoptShown)},
 		Housekeep: s.expireHeld,
 	}
 }
@@ -53,7 +64,7 @@ var (
 
 	kindReleaseHeld = engine.Declare(&heldCommands, 920, applyReleaseHeld).Since(held.Level).Changing(queueChanged)
 	kindRemoveHeld  = engine.Declare(&heldCommands, 921, applyRemoveHeld).Since(held.Level).Freeing()
-	kindReadHeld    = engine.Declare(&heldCommands, 1040, applyReadHeld).Since(route.KeeperLevel)
+	kindReadHeld    = engine.Declare(&heldCommands, 1040, applyReadHeld).Since(route.KeeperLevel, keeper.Level)
 	kindToldHeld    = engine.Declare(&heldCommands, 1041, applyToldHeld).Since(route.KeeperLevel)
 )
 
@@ -190,7 +201,7 @@ func boundHeld(t *engine.Tx, id int64, h held.Hold) error {
 
 func deleteHeld(t *engine.Tx, ids []int64) error {
 	for _, id := range ids {
-		if err := t.DeleteRows("id", id, "held_copy"); err != nil {
+		if err := cmp.Or(t.DeleteRows("id", id, "held_copy"), forgetReaders(t, id)); err != nil {
 			return err
 		}
 	}

@@ -87,6 +87,9 @@ func applyReleaseHeld(t *engine.Tx, b releaseHeld) (any, error) {
 	if _, err := t.DB.Exec("DELETE FROM held_copy WHERE id = ?", b.ID); err != nil {
 		return nil, err
 	}
+	if err := forgetReaders(t, b.ID); err != nil {
+		return nil, err
+	}
 	if err := row.enqueue(t, b.Recipients); err != nil || row.Spare {
 		return nil, err
 	}

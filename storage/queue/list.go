@@ -92,6 +92,7 @@ func scanQueueMessage(st *sqlite.Stmt, col int) QueueMessage {
 		EightBit: options&optionEightBit != 0, RequireTLS: options&optionRequireTLS != 0,
 		TLSNo: options&optionTLSNo != 0, Subscribed: options&optionSubscribed != 0,
 		OwnReturnPath: options&optionReturnPath != 0,
+		Kept:          options&optionKept != 0,
 		Account:       st.ColumnInt64(col + 5), Size: st.ColumnInt64(col + 6),
 		Created: time.UnixMilli(st.ColumnInt64(col + 7)).UTC(), Pending: st.ColumnInt(col + 8),
 		TraceID: st.ColumnText(col + 9)}

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/keeper"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/spam"
@@ -23,6 +24,14 @@ type Overflow struct {
 	Notify map[int64]Notify
 	// Silent sends no reports at all, so that a report to the postmaster causes no further one.
 	Silent bool
+	// Kept stores copies up to a bound above the quota. Beyond it they wait, and never expire. It is for
+	// Trivet's own packages, and may change.
+	Kept bool
+}
+
+// exceedsQuotas reports whether a delivery has the bound for kept mail.
+func (s *Store) exceedsQuotas(d Delivery) bool {
+	return d.Overflow != nil && d.Overflow.Kept && s.engine.Level() >= keeper.Level
 }
 
 // MailboxFull is the prefix of the reply recorded when a mailbox is still over quota.
@@ -39,8 +48,8 @@ func (r QueueRecipient) Junk() bool { return r.Notify&flagJunk != 0 }
 type quotas map[int64]*directory.Account
 
 // take counts copies of a message against an account's quota, and reports whether they fit. Copies
-// that do not fit are not counted.
-func (q quotas) take(c *engine.Conn, account, size, copies int64) (bool, error) {
+// that do not fit are not counted. With kept, the bound for kept mail applies.
+func (q quotas) take(c *engine.Conn, account, size, copies int64, kept bool) (bool, error) {
 	a := q[account]
 	if a == nil {
 		a = &directory.Account{ID: account} // a deleted account passes here; apply refuses it
@@ -58,7 +67,7 @@ func (q quotas) take(c *engine.Conn, account, size, copies int64) (bool, error) 
 
 	after := *a
 	for range copies {
-		if after.Over(size) {
+		if after.Over(size) && !(kept && hasRoomForKept(&after)) {
 			return false, nil
 		}
 		after.UsedBytes += size
@@ -83,7 +92,7 @@ func (s *Store) queueOverflow(ctx context.Context, all []Delivery) ([]Delivery, 
 
 			out[i].Recipients = nil
 			for _, id := range d.accounts() {
-				switch fits, err := usage.take(c, id, d.Content.Size(), d.copiesFor(id)); {
+				switch fits, err := usage.take(c, id, d.Content.Size(), d.copiesFor(id), s.exceedsQuotas(d)); {
 				case err != nil:
 					return err
 				case fits:
@@ -118,6 +127,7 @@ func (d Delivery) withWaiting(a *directory.Account) *Outbound {
 		o.Sender = d.Trail.Sender
 	}
 
+	o.kept = d.Overflow.Kept
 	notify, mayHear := d.Overflow.Notify[a.ID]
 	switch {
 	case d.Junk || spam.JunkFor(d.Verdicts, a.ID):
@@ -144,15 +154,15 @@ func (d Delivery) withWaiting(a *directory.Account) *Outbound {
 func (s *Store) RetryMailboxes(ctx context.Context) error {
 	var due []int64
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		var waiting []struct{ id, account, size int64 }
-		err := c.Rows(`SELECT r.id, a.id, m.size FROM queue_destination q
+		var waiting []struct{ id, account, size, options int64 }
+		err := c.Rows(`SELECT r.id, a.id, m.size, m.options FROM queue_destination q
 			CROSS JOIN domain d ON d.name = q.domain
 			CROSS JOIN queue_recipient r ON r.domain = q.domain AND r.state = 0 AND r.next > ?
 			JOIN account a ON a.address = r.address JOIN queue_message m ON m.id = r.queue_id
 			WHERE r.notify & ? <> 0 AND r.reply LIKE ? || '%' ORDER BY r.id`,
 			func(st *sqlite.Stmt) bool {
-				waiting = append(waiting, struct{ id, account, size int64 }{
-					st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2)})
+				waiting = append(waiting, struct{ id, account, size, options int64 }{
+					st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2), st.ColumnInt64(3)})
 				return true
 			}, s.engine.Now().UnixMilli(), int64(flagMailbox), MailboxFull)
 		if err != nil {
@@ -161,7 +171,7 @@ func (s *Store) RetryMailboxes(ctx context.Context) error {
 
 		usage := quotas{}
 		for _, w := range waiting {
-			fits, err := usage.take(c, w.account, w.size, 1)
+			fits, err := usage.take(c, w.account, w.size, 1, w.options&optionKept != 0 && s.engine.Level() >= keeper.Level)
 			if err != nil {
 				return err
 			}

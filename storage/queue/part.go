@@ -3,6 +3,7 @@ package queue
 import (
 	"trivet/internal/base/memo"
 	"trivet/internal/mail/held"
+	"trivet/internal/mail/keeper"
 	"trivet/internal/mail/route"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage/directory"
@@ -59,6 +60,7 @@ func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 	})
 
 	e.Register(s.heldPart())
+	e.Register(keeperPart())
 	e.Register(inheritedPart)
 	return s
 }
@@ -67,7 +69,7 @@ func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 var commands engine.Commands
 
 var kindDeliver = engine.Declare(&commands, 33, applyDeliver).Since(1)
-var kindDispatch = engine.Declare(&commands, 80, applyDispatch).Since(2, 3, 5, 6, 9, 10, 12, held.Level, route.KeeperLevel)
+var kindDispatch = engine.Declare(&commands, 80, applyDispatch).Since(2, 3, 5, 6, 9, 10, 12, held.Level, route.KeeperLevel, keeper.Level)
 var kindLease = engine.Declare(&commands, 81, applyLease).Since(2).Freeing()
 var kindRecord = engine.Declare(&commands, 82, applyRecord).
 	Since(2, verdictLevel).Changing(queueChanged).Freeing()
@@ -79,7 +81,7 @@ var kindForgetQueue = engine.Declare(&commands, 86, applyForgetQueue).Since(2).F
 var kindSetRoute = engine.Declare(&commands, 87, applySetRoute).Since(2, relayLevel).Changing(directory.Changed)
 var kindKeepPolicy = engine.Declare(&commands, 88, applyKeepPolicy).Since(2)
 var kindSetSenderRoute = engine.Declare(&commands, 91, applySetSenderRoute).Since(3, relayLevel)
-var kindDispatchAll = engine.Declare(&commands, 92, applyDispatchAll).Since(3, 5, 6, 9, 10, 12, held.Level, route.KeeperLevel)
+var kindDispatchAll = engine.Declare(&commands, 92, applyDispatchAll).Since(3, 5, 6, 9, 10, 12, held.Level, route.KeeperLevel, keeper.Level)
 var kindRevokeTokens = engine.Declare(&commands, 93, applyRevokeTokens).Since(3)
 var kindSetSubmissionLimit = engine.Declare(&commands, 106, applySetSubmissionLimit).Since(2)
 var kindPutOutbox = engine.Declare(&commands, 163, applyPutOutbox).Since(3)

@@ -215,8 +215,8 @@ func dropEmptyMessages(t *engine.Tx, ids []int64) error {
 }
 
 // markReported marks recipients as reported, in the command that delivers the status notification.
-// It refuses a notification that was already sent.
-func markReported(t *engine.Tx, reports []reported) error {
+// It refuses a notification that was already sent. remark is added to the events.
+func markReported(t *engine.Tx, reports []reported, remark string) error {
 	r := &recording{Tx: t, done: map[int64]int{}}
 	for _, b := range reports {
 		var queue, state int64
@@ -237,7 +237,7 @@ func markReported(t *engine.Tx, reports []reported) error {
 			return engine.Fail("report", engine.KindExists, "this bounce or delivery report was already sent")
 		}
 		if err := addEventOf(t, queue, Event{At: time.UnixMilli(t.At), Kind: EventReported,
-			Address: address, Text: noticeText(b.Notice)}); err != nil {
+			Address: address, Text: noticeText(b.Notice) + remark}); err != nil {
 			return err
 		}
 

@@ -19,6 +19,11 @@ const (
 // sender. Apply records the event when the report is created, but the report may still be queued.
 // The same command creates the report's trace, so that trace is the last before the event.
 func checkReported(c *engine.Conn, id int64, e Event) (Event, error) {
+	if strings.Contains(e.Text, ";") { // its remark says what was done instead
+		e.Kind = EventNotice
+		return e, nil
+	}
+
 	var report TrailRow
 	_, err := c.Row("SELECT "+TrailColumns+" FROM trail t WHERE t.id < ? AND t.id >= ? "+
 		"ORDER BY t.id DESC LIMIT 1", func(st *sqlite.Stmt) { report = ScanTrail(st) },

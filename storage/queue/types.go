@@ -79,6 +79,8 @@ type Outbound struct {
 	// OwnReturnPath gives other servers a subaddress of Sender that names the trace. It is for Trivet's
 	// own packages, and may change.
 	OwnReturnPath bool
+
+	kept bool // see [Overflow]
 }
 
 // OutboundRecipient is a recipient to be queued.
@@ -186,6 +188,7 @@ type QueueMessage struct {
 	Subscribed bool       `json:"subscribed,omitempty"`
 
 	OwnReturnPath bool    `json:"-"` // see [Outbound]
+	Kept          bool    `json:"-"` // see [Overflow]
 	Custody       Custody `json:"-"` // set only by [Store.QueueMessage]
 }
 

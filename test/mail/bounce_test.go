@@ -62,7 +62,7 @@ func TestBouncesOfForwards(t *testing.T) {
 	n.Command("", "forward", "add", "bob@one.example", "gone@far.example")
 	n.Step("filter", func(*testing.T) {
 		germanBrowser(n, "cat@one.example")("/mail/settings/filters",
-			url.Values{"do": {"add"}, "subject": {"filtered"}, "forward": {"gone@far.example"}})
+			url.Values{"do": {"add"}, "subject": {"filtered"}, "forward": {"gone@far.example"}, "where": {"discard"}})
 		n.MustReceive(bea, "cat@one.example", "filtered", "")
 		sendsTo(n, stranger, "Undelivered: filtered")
 	})

@@ -83,9 +83,8 @@ func TestSendmailIsNotLoggedIn(t *testing.T) {
 	m.shell(`printf 'From: Ann <ann@a.example>\nSubject: pay\n' | ./sendmail -f ann@a.example bob`, 0, "sent as")
 	m.Has(m.Arrives("bob@a.example", "Subject: pay"), `From: "Ann via `, "Return-Path: <postmaster@a.example>")
 	m.shell(`echo lost | ./sendmail -f ann@a.example board@a.example`, 77)
-	m.shell(`echo lost | ./sendmail bob typo@a.example`, 67, "typo@a.example")
-	m.shell(`echo lost | ./sendmail bob pat@far.example`, 77, "sendmail-outside")
-	m.Has(strings.Join(m.InboxOf("bob@a.example"), ""), "!lost")
+	m.Has(strings.Join(m.InboxOf("ann@a.example"), ""), "!lost")
+	m.shell(`echo lost | ./sendmail pat@far.example`, 77, "sendmail-outside")
 
 	m.shell(fmt.Sprintf(`%q policy set sendmail-outside "$(id -un)"; echo receipt | ./sendmail -f shop@a.example pat@far.example`, m.Program()), 0)
 	m.Wait("sent outside", func() bool { return len(outside.Got()) == 1 })
@@ -98,4 +97,29 @@ func TestSendmailIsNotLoggedIn(t *testing.T) {
 	m.Arrives("rob@a.example", "nightly")
 
 	m.shell(`echo lost | ./sendmail --data "$PWD" root`, 75, "not sent")
+}
+
+func TestSendmailDeliversDespiteRefusals(t *testing.T) {
+	t.Parallel()
+	w := harness.NewWorld(t)
+	m := newMachine(w.Appliance("a.example", "ann", "bob"))
+	m.Run("group add board@a.example ann@a.example --senders members")
+
+	for refused, status := range map[string]int{"kim@a.example": 67, "pat@far.example": 77, "board@a.example": 77} {
+		name, _, _ := strings.Cut(refused, "@")
+		m.shell(fmt.Sprintf(`printf 'To: root, bob\nSubject: job %s\n\nfailed\n' | ./sendmail bob %s`, name, refused), status, refused)
+		m.Arrives("bob@a.example", "Subject: job "+name, "To: root@a.example,", " bob@a.example")
+		m.Arrives("admin@a.example", "Subject: Undelivered: job "+name, "Final-Recipient: rfc822; "+refused)
+		m.Run("trace "+refused, `"state":"bounced"`)
+	}
+
+	m.shell(`printf 'Subject: alone\n\nthe output\n' | ./sendmail kim@a.example`, 67, "to nobody")
+	m.Arrives("admin@a.example", "Subject: Undelivered: alone", "the output")
+
+	m.Run("policy set max-message-size 1MiB")
+	m.shell(`(echo 'Subject: verbose'; echo; seq 300000) | ./sendmail bob`, 65, "to nobody")
+	m.Arrives("admin@a.example", "Subject: Undelivered: verbose", "5.3.4")
+
+	m.shell(`printf 'From: wordpress@a.example\nReply-To: vi@client.example\nSubject: form\n' | ./sendmail bob`, 0, "not as wordpress@")
+	m.Arrives("bob@a.example", "Subject: form", "Reply-To: vi@client.example\r\n")
 }

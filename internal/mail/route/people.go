@@ -2,6 +2,7 @@ package route
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 )
 
@@ -59,6 +60,22 @@ func (r Route) Forwarders() map[string][]string {
 		}
 	}
 	return all
+}
+
+// Readers returns the accounts that get a copy of what an address passes on: its own, and those of the
+// aliases and groups that lead to it. An account's forward has only its own.
+func (r Route) Readers(address string) (readers []Step) {
+	lists := slices.DeleteFunc(slices.Clone(r), Step.isAccount)
+	tops := lists.leadingTo(func(s Step) bool { return s.Address == address })
+	tops[address] = true
+
+	whole := append(Route{{Next: slices.Sorted(maps.Keys(tops))}}, r...)
+	for _, s := range whole.From("") {
+		if s.Keeps {
+			readers = append(readers, s)
+		}
+	}
+	return readers
 }
 
 // Find returns the step of an address, or the zero Step.

@@ -72,6 +72,10 @@ func (t *Transaction) deliveries(ctx context.Context, m *Message) ([]storage.Del
 // prepareCopies signs each copy and prepares it for the store. The first delivery also carries what
 // concerns the whole message: the recipients as written, the route, and a user's hourly count.
 func (t *Transaction) prepareCopies(ctx context.Context, m *Message) (all []storage.Delivery, _ error) {
+	if err := t.findWanting(ctx, m); err != nil {
+		return nil, err
+	}
+
 	for i := range m.copies {
 		d, err := t.delivery(ctx, m, &m.copies[i])
 		if err != nil {

@@ -26,14 +26,15 @@ func (s *Service) removeForgedFields(ctx context.Context, header []byte) (_ []by
 			return f.Is(spam.FieldStatus) || f.Is("X-Spam-Flag") || f.Is(held.OriginalField)
 		}
 
-		// The other nodes have names within the hosted domains.
 		name := authservID(f.Value())
-		return strings.EqualFold(name, s.cfg.Hostname) ||
-			slices.ContainsFunc(hosted(), func(d storage.Domain) bool {
-				return name == d.Name || strings.HasSuffix(name, "."+d.Name)
-			})
+		return strings.EqualFold(name, s.cfg.Hostname) || isWithin(name, hosted())
 	})
 	return header, err
+}
+
+// isWithin reports whether a host is in one of the hosted domains, as the other nodes are.
+func isWithin(host string, hosted []storage.Domain) bool {
+	return slices.ContainsFunc(hosted, func(d storage.Domain) bool { return host == d.Name || strings.HasSuffix(host, "."+d.Name) })
 }
 
 // authservID returns the name of the server in an Authentication-Results value: its first word

@@ -42,17 +42,27 @@ func forwardersOf(way route.Route, remote []storage.OutboundRecipient) (all []sp
 	return all
 }
 
-// Hold holds a remote recipient if the message has a virus, or if all its forwarders on a route hold the
-// message back as junk. It marks other junk. stored says whether any mailbox gets the message.
-func (all Verdicts) Hold(remote []storage.OutboundRecipient, way route.Route, stored bool) {
+// hold holds a remote recipient if the message has a virus, or if all its forwarders on a route hold the
+// message back as junk. None does that has a reader among the accounts in wanting. It marks other junk.
+// stored says whether any mailbox gets the message.
+func (all Verdicts) hold(remote []storage.OutboundRecipient, way route.Route, stored bool, wanting map[int64]bool) {
 	forwarders := way.Forwarders()
 	holds := map[string]held.Hold{}
 	wanted := !all.infected() && (len(all) == 0 || slices.ContainsFunc(all, func(v spam.Verdict) bool { return v.Action == spam.Accept }))
 
+	passing := map[string]bool{}
+	passesOn := func(address string) bool {
+		if _, known := passing[address]; !known {
+			passing[address] = all.passesOn(address) || len(wanting) > 0 &&
+				slices.ContainsFunc(way.Readers(address), func(s route.Step) bool { return wanting[s.Account] && !s.Disabled })
+		}
+		return passing[address]
+	}
+
 	for i := range remote {
 		to := &remote[i]
 		by := forwarders[to.Address]
-		if to.Refusal != "" || !all.infected() && (by == nil || slices.ContainsFunc(by, all.passesOn)) {
+		if to.Refusal != "" || !all.infected() && (by == nil || slices.ContainsFunc(by, passesOn)) {
 			to.Junk = !wanted
 			continue
 		}

@@ -45,7 +45,8 @@ type Message struct {
 	copies       []messageCopy
 	routes       []route.Route // of the recipients, and of the targets of redirects
 
-	responses []response // set by filter
+	responses []response     // set by filter
+	wanting   map[int64]bool // set by findWanting
 }
 
 // Authentication is the result of checking the sender of a message from another server.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 
 	"trivet/internal/base/textutil"
@@ -17,8 +18,8 @@ import (
 	"trivet/storage/queue"
 )
 
-// Own is a message that this server has written, or has accepted earlier. It is not checked or repaired, and
-// gets no trace fields. The methods that take it return the store's errors as they are.
+// Own is a message that this server has written, or has accepted earlier. It is not checked or repaired.
+// The methods that take it return the store's errors as they are.
 type Own struct {
 	Kind Kind
 	// ID makes a retry a duplicate.
@@ -58,7 +59,7 @@ func (s *Service) SendOwn(ctx context.Context, o Own) error {
 	defer closeContents(all)
 
 	for _, d := range all {
-		d.Overflow.Always = o.Kind != Form && o.Kind != Waited && o.Kind != Rerouted
+		d.Overflow.Always = o.treatment().mailbox&ifRoom == 0
 	}
 	_, err = s.cfg.Store.DeliverAll(ctx, all)
 	return err
@@ -69,7 +70,7 @@ func (s *Service) SendOwn(ctx context.Context, o Own) error {
 func (s *Service) PrepareOwn(ctx context.Context, o Own) ([]storage.Delivery, error) {
 	o.Trail.ID = cmp.Or(o.Trail.ID, fmt.Sprintf("%x", o.ID[:10]))
 	o.Trail.Node = s.cfg.Node
-	t := &Transaction{service: s, id: o.Trail.ID, own: &o,
+	t := &Transaction{service: s, id: o.Trail.ID, own: &o, source: Source{Protocol: "local"},
 		sender: Sender{Path: pathOf(o.Trail.Sender), UTF8: true, RequireTLS: o.RequireTLS}}
 
 	m := &Message{spool: s.newSpool(), id: o.ID, received: s.cfg.Clock(), junk: o.Junk, Spam: SpamResult{Verdicts: o.Verdicts}}
@@ -140,7 +141,29 @@ func (t *Transaction) routeOwn(ctx context.Context, m *Message) error {
 	m.routes = append(m.routes, to.Route)
 	m.copies = []messageCopy{{sender: t.sender.Path, accounts: accountIDs(to.Accounts), external: queueEntries(to.Remote, 0),
 		route: to.Route}}
+	if o.treatment().failure >= toKeeper {
+		m.copies = byForwarder(m.copies[0])
+	}
 	return nil
+}
+
+// byForwarder splits a copy, so that each part has one keeper. The first part also has the accounts.
+func byForwarder(c messageCopy) []messageCopy {
+	forwarders := c.route.Forwarders()
+	targets := map[string][]storage.OutboundRecipient{}
+	for _, to := range c.external {
+		forwarder := cmp.Or(forwarders[to.Address]...)
+		targets[forwarder] = append(targets[forwarder], to)
+	}
+
+	parts := []messageCopy{c}
+	for n, forwarder := range slices.Sorted(maps.Keys(targets)) {
+		if n > 0 {
+			parts = append(parts, messageCopy{key: "forward " + forwarder, sender: c.sender, route: c.route})
+		}
+		parts[n].external, parts[n].forwarder = targets[forwarder], forwarder
+	}
+	return parts
 }
 
 // targetOf returns the destinations of a message. Groups are left only if they make their own copies.
@@ -162,7 +185,7 @@ func (s *Service) targetOf(ctx context.Context, o *Own) (to storage.Recipient, e
 		}
 	}
 
-	if o.Kind == MailboxNotice && len(to.Route) > 0 && to.Route[0].Account != 0 {
+	if o.treatment().mailbox&despiteForward != 0 && len(to.Route) > 0 && to.Route[0].Account != 0 {
 		to.Accounts = append(slices.Clip(to.Accounts), storage.Account{ID: to.Route[0].Account, Address: to.Route[0].Address})
 	}
 
@@ -226,16 +249,16 @@ func (o *Own) complete(d *storage.Delivery, c *messageCopy) {
 
 	trail := o.Trail
 	trail.To = d.Trail.To
+	trail.For = c.forwarder
 	if c.by != "" {
 		trail.Sender, trail.Origin, trail.For = d.Trail.Sender, d.Trail.Origin, c.by
 		trail.Verdict = "" // the queue would take the copy of a bounce for the bounce
-	} else if len(c.external) > 0 && len(c.route) > 0 && treatment.failure >= toKeeper {
-		trail.For = c.route[0].Address
 	}
 	d.Trail = &trail
 
 	o.directFailures(d, c)
-	d.Overflow = &queue.Overflow{Always: true, Silent: treatment.full == toNobody, Notify: map[int64]storage.Notify{}}
+	d.Overflow = &queue.Overflow{Always: true, Silent: treatment.full == toNobody, Notify: map[int64]storage.Notify{},
+		Kept: treatment.mailbox&beyondQuota != 0}
 	for _, account := range c.accounts {
 		if treatment.full == toSender {
 			d.Overflow.Notify[account] = storage.NotifyFailure

@@ -11,10 +11,13 @@ const (
 	Report                           // a bounce, or another report of the queue
 	PostmasterReport                 // a report that the postmaster gets in place of a sender
 	AutomaticReply
-	MailboxNotice // about an account's own mail, so its mailbox gets it even if it only forwards
-	Kept          // a message that could be neither passed on nor returned
-	Waited        // a copy that has waited for a full mailbox
-	Rerouted      // a queued message whose address now leads elsewhere
+	DraftNotice  // of a message that was not sent
+	HeldNotice   // of held junk
+	KeeperNotice // of mail that could not be passed on
+	Kept         // a message that could be neither passed on nor returned
+	KeptWaited   // such a message that has waited for room
+	Waited       // a copy that has waited for a full mailbox
+	Rerouted     // a queued message whose address now leads elsewhere
 )
 
 // treatment says how the mail of one kind differs from other mail. None causes a bounce by a script, an
@@ -24,20 +27,33 @@ type treatment struct {
 	groups  grouping
 	failure audience // of a copy for another server
 	full    audience // of a copy that expires while it waits for a full mailbox
+	mailbox storing
 }
 
 var treatments = [...]treatment{
-	Form:             {allFilters, toMembers, toKeeperAndPostmaster, toPostmaster},
-	Notice:           {allFilters, toMembers, toKeeper, toPostmaster},
-	LoginLink:        {onlyFiling, toMembers, toSender, toSender},
-	Report:           {allFilters, toOwners, toNobody, toPostmaster},
-	PostmasterReport: {allFilters, toOwners, toNobody, toNobody},
-	AutomaticReply:   {allFilters, toMembers, toNobody, toNobody},
-	MailboxNotice:    {allFilters, toMembers, toNobody, toNobody},
-	Kept:             {noFilters, toMembers, toNobody, toNobody},
-	Waited:           {earlierFiling, toMembers, toNobody, toPostmaster},
-	Rerouted:         {allFilters, asPost, toSender, toPostmaster},
+	Form:             {allFilters, toMembers, toKeeperAndPostmaster, toPostmaster, ifRoom},
+	Notice:           {allFilters, toMembers, toKeeper, toPostmaster, 0},
+	LoginLink:        {onlyFiling, toMembers, toSender, toSender, 0},
+	Report:           {allFilters, toOwners, toNobody, toPostmaster, 0},
+	PostmasterReport: {allFilters, toOwners, toNobody, toNobody, 0},
+	AutomaticReply:   {allFilters, toMembers, toNobody, toNobody, 0},
+	DraftNotice:      {allFilters, toOwners, toNobody, toNobody, despiteForward},
+	HeldNotice:       {allFilters, toMembers, toNobody, toNobody, 0},
+	KeeperNotice:     {allFilters, toOwners, toNobody, toNobody, despiteForward | beyondQuota},
+	Kept:             {noFilters, toMembers, toNobody, toNobody, beyondQuota},
+	KeptWaited:       {noFilters, toMembers, toNobody, toNobody, beyondQuota | ifRoom},
+	Waited:           {earlierFiling, toMembers, toNobody, toPostmaster, ifRoom},
+	Rerouted:         {allFilters, asPost, toSender, toPostmaster, ifRoom},
 }
+
+// storing is a set of exceptions to the rule that a copy waits in the queue while its mailbox is full.
+type storing uint8
+
+const (
+	ifRoom         storing = 1 << iota // SendOwn fails if nobody has room, since its caller can try again
+	beyondQuota                        // it is stored up to a bound above the quota, and then waits for ever
+	despiteForward                     // the account gets it even if it only forwards its mail
+)
 
 // filtering says what the recipients' rules and scripts do.
 type filtering uint8

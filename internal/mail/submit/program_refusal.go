@@ -31,13 +31,13 @@ func (t *Transaction) goesOnAfter(refusal *Error) bool {
 	return true
 }
 
-// refusedForProgram returns the copy by which the queue traces and reports a program's refused recipients.
-func (t *Transaction) refusedForProgram() messageCopy {
-	c := messageCopy{key: "refused", sender: t.sender.Path}
-	if t.program == nil {
-		return c
+// refusedForProgram returns the copy by which the queue traces and reports a program's refused recipients, if any.
+func (t *Transaction) refusedForProgram() []messageCopy {
+	if t.program == nil || len(t.program.refusals) == 0 {
+		return nil
 	}
 
+	c := messageCopy{key: "refused", sender: t.sender.Path}
 	for _, refusal := range t.program.refusals {
 		address := refusal.Recipient
 		if _, err := directory.CanonicalRecipient(address); err != nil || pathOf(address).IsNull() {
@@ -46,7 +46,7 @@ func (t *Transaction) refusedForProgram() messageCopy {
 		c.external = append(c.external, storage.OutboundRecipient{Address: address, Refusal: refusal.reply()})
 		c.refusal = refusal
 	}
-	return c
+	return []messageCopy{c}
 }
 
 // noteCopies records whether anybody gets a program's message. If not, it notes why.
@@ -82,7 +82,7 @@ func (t *Transaction) reportRefusal(ctx context.Context, beginning []byte, refus
 		}
 
 		t.sender.Return = storage.ReturnHeaders
-		m.copies = []messageCopy{t.refusedForProgram()}
+		m.copies = t.refusedForProgram()
 		return t.Deliver(ctx, m)
 	})
 }

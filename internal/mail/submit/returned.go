@@ -7,9 +7,12 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/inbound"
+	"trivet/internal/mail/keeper"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -69,6 +72,10 @@ func (r *router) lateFailure(ctx context.Context, to *Recipient) ([]messageCopy,
 	}
 
 	c := messageCopy{key: "returned " + to.Path.String(), sender: to.Path}
+	if c.returns, err = r.returnedTrace(ctx, text); err != nil {
+		return nil, err
+	}
+
 	var notify storage.Notify
 	if len(to.Target.Accounts) > 0 {
 		c.by = to.Target.Accounts[0].Address
@@ -100,29 +107,60 @@ func (r *Recipient) takeForKeeper() messageCopy {
 // maxReturned limits the bytes that are read of a message in a bounce.
 const maxReturned = 1 << 20
 
-// returnedMessage returns the hosted address that has forwarded the message in a bounce, and that message or
-// its header as it had arrived here. The fields that were added later name the forward's target.
-func (r *router) returnedMessage(ctx context.Context, bounce io.ReaderAt) (by string, text []byte, _ error) {
+// returnedText returns the header of the message in a bounce, or nil, and its body unless that is too large.
+func (r *router) returnedText(bounce io.ReaderAt) (header, body []byte, _ error) {
 	parts := r.message.structure.Root.Children
 	i := slices.IndexFunc(parts, func(p *message.Part) bool {
 		return p.Enclosed() || p.Subtype == "rfc822-headers" || p.Subtype == "global-headers"
 	})
 	if i < 0 {
-		return "", nil, nil
+		return nil, nil, nil
 	}
 
 	text, err := io.ReadAll(io.NewSectionReader(bounce, parts[i].BodyOffset, min(parts[i].BodySize, maxReturned)))
 	if err != nil {
-		return "", nil, err
+		return nil, nil, err
 	}
 
-	header, body, _ := bytes.Cut(text, []byte(crlf+crlf))
+	header, body, _ = bytes.Cut(text, []byte(crlf+crlf))
 	if parts[i].BodySize > maxReturned {
 		body = nil
 	}
+	return slices.Concat(header, []byte(crlf)), body, nil
+}
+
+// ownHop matches a Received field that Trivet has written, and its host and trace.
+var ownHop = lazyregexp.New(`(?:^|\s)by (\S+) with \w+ id ([\w.-]{1,100})`)
+
+// returnedTrace returns the trace of the message in a bounce, or [keeper.Unknown].
+func (r *router) returnedTrace(ctx context.Context, bounce io.ReaderAt) (string, error) {
+	header, _, err := r.returnedText(bounce)
+	if err != nil {
+		return "", err
+	}
+	domains, err := r.store.Domains(ctx)
+	if err != nil {
+		return "", err
+	}
+
+	for _, value := range message.AllHeaders(header, "Received") {
+		if hop := ownHop.FindStringSubmatch(value); hop != nil && (strings.EqualFold(hop[1], r.service.cfg.Hostname) || isWithin(hop[1], domains)) {
+			return hop[2], nil
+		}
+	}
+	return keeper.Unknown, nil
+}
+
+// returnedMessage returns the hosted address that has forwarded the message in a bounce, and that message or
+// its header as it had arrived here. The fields that were added later name the forward's target.
+func (r *router) returnedMessage(ctx context.Context, bounce io.ReaderAt) (by string, text []byte, _ error) {
+	header, body, err := r.returnedText(bounce)
+	if err != nil || header == nil {
+		return "", nil, err
+	}
 
 	var original []byte
-	for f := range message.Fields(slices.Concat(header, []byte(crlf))) {
+	for f := range message.Fields(header) {
 		if by != "" {
 			original = append(original, f.Raw...)
 		} else if f.Is(deliveredTo) {

@@ -35,6 +35,8 @@ type messageCopy struct {
 	rewritten   bool             // header has another author
 	refusal     *Error           // if not nil, the copy has failed, and is queued only to be reported
 	returned    []byte           // if not nil, the copy is this earlier message, which another server has returned
+	returns     string           // the trace of that message, if the copy stands for a bounce
+	forwarder   string           // of the external recipients of the server's own message, if they have a keeper
 	viaGroup    bool             // redirected from a group's copy, whose sender it keeps
 	subscribed  bool             // each external recipient gets a personal unsubscribe link
 	header      []byte           // replaces the header of the message, unless nil
@@ -168,7 +170,7 @@ func (t *Transaction) copies(ctx context.Context, m *Message) ([]messageCopy, er
 		admitting.user.ID = t.own.Submitter
 	}
 
-	failed := []messageCopy{t.refusedForProgram()}
+	failed := t.refusedForProgram()
 	for i := range t.recipients {
 		copies, err := admitting.failures(ctx, &t.recipients[i])
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/mail/keeper"
 	"trivet/storage"
 )
 
@@ -25,12 +26,13 @@ func (t *Transaction) traceFields(now time.Time, c *messageCopy) []byte {
 	if len(c.accounts) > 0 && (t.own == nil || t.own.Kind == Rerouted) {
 		add("Return-Path: <", c.sender.String(), ">\r\n")
 	}
-	if t.own != nil {
+	// The server's own mail needs the field only so that a later bounce leads to its trace.
+	if t.own != nil && (t.own.treatment().failure < toKeeper || len(c.external) == 0) {
 		return b
 	}
 
 	add("Received: ")
-	if !t.fromUser() || t.service.Policy().RevealClient {
+	if t.own == nil && (!t.fromUser() || t.service.Policy().RevealClient) {
 		add("from ", t.source.Helo, " (", addressLiteral(t.source.IP), ")\r\n\t")
 	}
 
@@ -87,6 +89,9 @@ func (t *Transaction) trail(m *Message, c *messageCopy) *storage.Trail {
 
 	if m.Spam.Summary != "" {
 		trail.Verdict = strings.TrimPrefix(trail.Verdict+"; "+m.Spam.Summary, "; ")
+	}
+	if c.returns != "" {
+		trail.Verdict = strings.TrimSuffix(keeper.Returns+c.returns+"; "+trail.Verdict, "; ")
 	}
 	return trail
 }

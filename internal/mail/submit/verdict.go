@@ -55,6 +55,36 @@ func (m *Message) judgeRedirected(ctx context.Context, c *messageCopy) {
 	}
 }
 
+// findWanting notes the accounts whose own filters take a message that is junk for an address which passes it on.
+func (t *Transaction) findWanting(ctx context.Context, m *Message) error {
+	mayHold := func(v spam.Verdict) bool { return v.Recipient.Account == 0 && v.Action != spam.Accept }
+	if m.isJunk() || t.service.cfg.Scripts == nil || !slices.ContainsFunc(m.Spam.Verdicts, mayHold) {
+		return nil
+	}
+
+	accepting := map[int64]bool{}
+	for _, v := range m.Spam.Verdicts {
+		accepting[v.Recipient.Account] = v.Action == spam.Accept && !v.Unfiltered
+	}
+
+	m.wanting = map[int64]bool{}
+	for _, c := range m.copies {
+		for _, d := range c.decisions {
+			if !accepting[d.Account] || c.notice != nil {
+				continue
+			}
+
+			switch discards, err := t.service.cfg.Scripts.Discards(ctx, d); {
+			case err != nil:
+				return err
+			case !discards:
+				m.wanting[d.Account] = true
+			}
+		}
+	}
+	return nil
+}
+
 // applyVerdicts decides for each external recipient of a copy whether it is held, and who gets the message
 // if it fails. It runs before the copy is signed.
 func (t *Transaction) applyVerdicts(m *Message, c *messageCopy) {
@@ -68,7 +98,7 @@ func (t *Transaction) applyVerdicts(m *Message, c *messageCopy) {
 	}
 
 	stored := slices.ContainsFunc(m.copies, func(c messageCopy) bool { return len(c.accounts) > 0 })
-	verdicts.Hold(c.external, c.route, stored)
+	verdicts.hold(c.external, c.route, stored, m.wanting)
 
 	if c.rewritten && slices.ContainsFunc(c.external, func(r storage.OutboundRecipient) bool { return r.Hold.For != "" }) {
 		c.fields = slices.Concat(c.fields, held.SaveAuthor(m.header))

@@ -3,6 +3,7 @@ package part
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"strings"
 
@@ -10,48 +11,77 @@ import (
 
 	"trivet/internal/feature"
 	"trivet/internal/mail/held"
-	"trivet/internal/mail/notice"
+	"trivet/internal/mail/keeper"
+	"trivet/storage/engine"
 )
 
-// untold describes the held copies of which an account has not heard.
+// untold is what an account has not heard of: held copies and notes with some range of IDs.
 type untold struct {
-	account, first, last int64
-	address              string
-	count                int
-	heldFor              string // a sender chooses the addresses of a catch-all, so those are left out
+	keeper.Notice
+	first, last int64
 }
 
-const selectUntold = `SELECT reader, min(h.id), max(h.id), a.address, count(DISTINCT copy), group_concat(DISTINCT iif(
-	on_for IN (SELECT address FROM account) OR on_for IN (SELECT address FROM alias) OR on_for IN (SELECT address FROM mail_group),
-	on_for, '*' || substr(on_for, length(rtrim(on_for, replace(on_for, '@', ''))))))
-	FROM held_copy h CROSS JOIN account a ON a.id = reader WHERE untold GROUP BY reader`
+func (u *untold) cover(first, last int64) {
+	u.first, u.last = min(cmp.Or(u.first, first), first), max(u.last, last)
+}
+
+const (
+	selectUntoldAccounts = `SELECT reader FROM held_copy WHERE untold AND reader IN (SELECT id FROM account)
+		UNION SELECT DISTINCT account_id FROM keeper_note`
+
+	// A sender chooses the addresses of a catch-all, so those are left out.
+	selectUntoldCopies = `SELECT min(id), max(id), count(DISTINCT copy), group_concat(DISTINCT iif(
+		on_for IN (SELECT address FROM account) OR on_for IN (SELECT address FROM alias) OR on_for IN (SELECT address FROM mail_group),
+		on_for, '*' || substr(on_for, length(rtrim(on_for, replace(on_for, '@', ''))))))
+		FROM held_copy WHERE untold AND reader = ? GROUP BY reader`
+
+	selectNotes = "SELECT id, fate, trace, mailbox, on_for, target, status FROM keeper_note WHERE account_id = ?"
+)
 
 func (h heldMail) tellReaders(ctx context.Context) error {
-	all, err := feature.Query(ctx, h.store, selectUntold, func(st *sqlite.Stmt) untold {
-		return untold{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2), st.ColumnText(3), st.ColumnInt(4), st.ColumnText(5)}
-	})
-
-	for _, u := range all {
-		err = cmp.Or(err, h.tell(ctx, u))
+	accounts, err := feature.Query(ctx, h.store, selectUntoldAccounts, engine.FirstInteger)
+	for _, account := range accounts {
+		err = cmp.Or(err, h.tell(ctx, account))
 	}
 	return err
 }
 
-// tell sends a notice, unless the account has had one lately. It follows the account's forward, so it quotes
-// nothing of the junk.
-func (h heldMail) tell(ctx context.Context, u untold) error {
-	if _, had, err := h.store.Scripts().Marked(ctx, u.account, held.NoticeMark); had || err != nil {
+// tell sends an account one notice of all that was held or kept, unless it has had one lately.
+func (h heldMail) tell(ctx context.Context, id int64) error {
+	if _, had, err := h.store.Scripts().Marked(ctx, id, held.NoticeMark); had || err != nil {
 		return err
 	}
 
-	t := notice.Texts(ctx, h.store, u.account)
-	text := t("held.text", strings.ReplaceAll(u.heldFor, ",", ", "), u.address)
-	if link, err := h.notifier.PageURL("/mail"); err == nil { // without HTTPS there is no link
-		text += "\n\n" + link
-	}
-
-	if err := h.notifier.Notify(ctx, fmt.Sprint("held mail ", u.first), u.address, t("held.subject", u.count), text); err != nil {
+	account, err := h.store.Account(ctx, id)
+	if err != nil {
 		return err
 	}
-	return h.store.ToldHeld(ctx, u.account, u.last)
+	u, err := h.readUntold(ctx, id)
+	if err != nil || u.last == 0 {
+		return err
+	}
+
+	u.Link, _ = h.pageURL("/mail") // without HTTPS there is no link
+	if err := h.submitter().TellKeeper(ctx, sha256.Sum256(fmt.Append(nil, "held mail ", u.first)), account, u.Notice); err != nil {
+		return err
+	}
+	return h.store.ToldHeld(ctx, id, u.last)
+}
+
+func (h heldMail) readUntold(ctx context.Context, account int64) (u untold, _ error) {
+	_, err := feature.Query(ctx, h.store, selectUntoldCopies, func(st *sqlite.Stmt) bool {
+		u.cover(st.ColumnInt64(0), st.ColumnInt64(1))
+		u.Held, u.HeldFor = st.ColumnInt(2), strings.ReplaceAll(st.ColumnText(3), ",", ", ")
+		return true
+	}, account)
+	if err != nil {
+		return u, err
+	}
+
+	u.Notes, err = feature.Query(ctx, h.store, selectNotes, func(st *sqlite.Stmt) keeper.Note {
+		u.cover(st.ColumnInt64(0), st.ColumnInt64(0))
+		return keeper.Note{Fate: keeper.Fate(st.ColumnText(1)), Trace: st.ColumnText(2), Mailbox: st.ColumnText(3),
+			For: st.ColumnText(4), Target: st.ColumnText(5), Status: st.ColumnText(6)}
+	}, account)
+	return u, err
 }

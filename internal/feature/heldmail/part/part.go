@@ -1,4 +1,5 @@
 // Package part declares the mail that the spam verdict holds back: its operations, its readers and doctor's advice.
+// It also sends the notice of all mail that was not passed on.
 package part
 
 import (
@@ -7,8 +8,11 @@ import (
 
 	"trivet/internal/feature"
 	"trivet/internal/mail/held"
+	"trivet/internal/mail/submit"
+	"trivet/internal/node/entrance"
 	"trivet/node/control"
 	"trivet/node/health"
+	"trivet/node/replica"
 	"trivet/paging"
 	"trivet/spam/sender"
 	"trivet/storage"
@@ -37,21 +41,17 @@ var (
 		Summary: "Delete held messages; their senders are not told"}
 )
 
-// Notifier mails notices that link to pages.
-type Notifier interface {
-	Notify(ctx context.Context, occasion, to, subject, text string) error
-	PageURL(path string) (string, error)
-}
-
 type heldMail struct {
 	store    *storage.Store
 	settings func(context.Context) (sender.Settings, error)
-	notifier Notifier
+
+	submitter func() *submit.Service
+	pageURL   func(path string) (string, error)
 }
 
 // Feature declares held mail. Its page is among those of the administration.
-func Feature(store *storage.Store, settings func(context.Context) (sender.Settings, error), notifier Notifier) feature.Part {
-	h := heldMail{store, settings, notifier}
+func Feature(r *replica.Replica, settings func(context.Context) (sender.Settings, error)) feature.Part {
+	h := heldMail{r.Store, settings, func() *submit.Service { return entrance.New(r) }, r.PageURL}
 	return feature.Part{
 		Name:       "held mail",
 		Operations: control.Merge(List.Bind(h.list), Release.Bind(h.release), Remove.Bind(h.remove)),
@@ -65,7 +65,7 @@ func Feature(store *storage.Store, settings func(context.Context) (sender.Settin
 	}
 }
 
-var accountData = feature.Declare(feature.Records("held_copy"))
+var accountData = feature.Declare(feature.Records("held_copy held_reader keeper_note"))
 
 func (h heldMail) list(ctx context.Context, in Search) ([]held.Copy, error) {
 	return h.store.HeldCopies(ctx, held.Filter{Text: in.Text, Within: in.Within, Limit: paging.From(ctx).Depth(in.Limit)})

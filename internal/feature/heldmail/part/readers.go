@@ -3,6 +3,7 @@ package part
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,12 +11,16 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/internal/feature/reach"
 	"trivet/internal/mail/held"
+	"trivet/internal/mail/keeper"
 	"trivet/internal/mail/route"
 	"trivet/storage"
 	"trivet/storage/engine"
+	"trivet/storage/queue"
 )
 
 func (h heldMail) jobs() []work.Job {
@@ -29,8 +34,9 @@ func (h heldMail) serveReaders(ctx context.Context) error {
 		return nil
 	}
 	return errors.Join(
-		h.each(ctx, "rescued", h.sendRescued),
 		h.each(ctx, fmt.Sprint("reader = ", held.Pending), h.findReader),
+		h.each(ctx, "rescued", h.sendRescued),
+		h.each(ctx, "deleted AND NOT rescued", func(ctx context.Context, c held.Copy) error { return h.store.RemoveHeld(ctx, c.ID) }),
 		h.makeRoom(ctx),
 		h.tellReaders(ctx),
 	)
@@ -61,13 +67,63 @@ func (h heldMail) findReader(ctx context.Context, c held.Copy) error {
 		return h.store.ReadHeld(ctx, held.Reading{ID: c.ID, Account: held.Nobody})
 	}
 
-	mailboxes, _ := to.Destinations()
-	isRead := slices.ContainsFunc(mailboxes, func(a storage.Account) bool { return !a.Disabled })
-	r := held.Reading{ID: c.ID, Account: keepers[0].ID, Show: !c.Spare || !isRead}
+	r := held.Reading{ID: c.ID, Account: keepers[0].ID}
 	if r.Message, err = h.store.StoredCopy(ctx, c.Trace, r.Account); err != nil {
 		return err
 	}
+
+	mailboxes, _ := to.Destinations()
+	isRead := slices.ContainsFunc(mailboxes, func(a storage.Account) bool { return !a.Disabled || a.ID == r.Account })
+	r.Show = !c.Spare || !isRead
+
+	if h.store.Level() >= keeper.Level {
+		if err := cmp.Or(h.addReaders(ctx, c, &r), h.tellPostmaster(ctx, c, keepers[0])); err != nil {
+			return err
+		}
+	}
 	return h.store.ReadHeld(ctx, r)
+}
+
+// addReaders finds the accounts of a copy's address that have got the message in Junk.
+func (h heldMail) addReaders(ctx context.Context, c held.Copy, r *held.Reading) error {
+	arrival, err := h.store.Arrival(ctx, queue.Custody{Trace: c.Trace})
+	if err != nil {
+		return err
+	}
+
+	way, err := arrival.RouteTo(ctx, c.For, func(ctx context.Context, address string) (route.Route, error) {
+		to, err := reach.Resolve(ctx, h.store, address)
+		return to.Route, err
+	})
+	if err != nil {
+		return err
+	}
+
+	for _, own := range arrival.Along(way.Readers(c.For)) {
+		if own.Junk {
+			r.Readers = append(r.Readers, held.Reader{Account: own.Account, Message: own.Message})
+			r.Rescued = r.Rescued || own.Rescued
+		}
+	}
+	return nil
+}
+
+// tellPostmaster notes a copy for the postmaster's next notice, if nobody can log in to its keeper.
+func (h heldMail) tellPostmaster(ctx context.Context, c held.Copy, reader storage.Account) error {
+	if !reader.Disabled {
+		return nil
+	}
+
+	postmasters, err := h.store.Keepers(ctx, "@"+textutil.DomainOf(reader.Address), 0)
+	if err != nil {
+		return err
+	}
+
+	var notes []keeper.Note
+	for _, a := range postmasters {
+		notes = append(notes, keeper.Note{Account: a.ID, Fate: keeper.Held, Trace: c.Trace, Mailbox: reader.Address, For: reader.Address})
+	}
+	return h.store.NoteForKeepers(ctx, sha256.Sum256(fmt.Append(nil, "held for nobody ", c.ID)), notes, nil)
 }
 
 // selectExcess finds the oldest shown copies in each Junk folder, as far as they exceed the share ?2 of the quota,

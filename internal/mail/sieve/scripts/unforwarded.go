@@ -73,6 +73,18 @@ func (d *Decision) KeepCopy() {
 	}
 }
 
+// Discards reports whether a decision stores a message that is not junk only in Junk or Trash, or not at all.
+func (s *Store) Discards(ctx context.Context, d Decision) (bool, error) {
+	uses, err := s.specialUses(ctx, d.Account)
+	if err != nil {
+		return false, err
+	}
+
+	return !slices.ContainsFunc(d.copies(), func(c Copy) bool {
+		return c.use(uses) != mailbox.UseJunk && c.use(uses) != mailbox.UseTrash
+	}), nil
+}
+
 // copies returns those that the script or the rules store.
 func (d *Decision) copies() []Copy {
 	if d.Plan != nil {

@@ -1,0 +1,176 @@
+package mail
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"trivet/test/internal/harness"
+)
+
+func TestOneNoticeCoversHeldAndKeptMail(t *testing.T) {
+	t.Parallel()
+	f := newAgency(t)
+	ahead := f.WithClock()
+	f.run("forward add ann@ gone@far.example ann@far.example")
+	f.run("group add hr@ bob@ lawyer@far.example --senders members")
+
+	f.doubtfulLetter("pills0", "Hello.", "ann")
+	f.awaitSent("ann@far.example", "Subject: Kept here: 1")
+	for i := range 3 {
+		f.doubtfulLetter(fmt.Sprint("pills", i+1), "Hello.", "ann")
+		f.junk(fmt.Sprint("pills", i+4), "Hello.", "ann")
+		f.doubtfulLetter(fmt.Sprint("private", i), "Hello.", "bob", "hr")
+	}
+	f.awaitFolder("ann", "pills6", "Junk")
+	f.wantSent("ann@far.example", "once a day", 1)
+
+	ahead("25h")
+	f.has(f.Arrives("ann@"+domain, "Subject: Not passed on: 6"), "gone@far.example (550 5.1.1): 3", "Junk", "!pills")
+	f.wantSent("ann@far.example", "once a day", 2)
+
+	// A member has what the group has refused.
+	f.has(f.inbox("admin"), "!private", "!once a day")
+	f.run("trace hr@", "5.7.2")
+	f.Verify()
+}
+
+func TestKeptMailStaysWithItsAccount(t *testing.T) {
+	t.Parallel()
+	f := newAgency(t, "cat")
+	f.run("alias set postmaster@ bob@")
+	f.run("forward add cat@ gone@far.example")
+	f.run("account disable cat@")
+	f.junk("secret-junk", "Hello.", "cat")
+	f.doubtfulLetter("secret-letter", "Hello.", "cat")
+	f.has(f.Arrives("bob@"+domain, "once a day"), "cat@"+domain)
+	f.Drained()
+
+	f.run("account enable cat@")
+	f.awaitFolder("cat", "secret-junk", "Junk")
+	f.awaitFolder("cat", "secret-letter", "INBOX")
+
+	// The bound is twice the quota.
+	large := strings.Repeat("A long letter.\r\n", 9000)
+	f.run("forward add ann@ gone@far.example")
+	f.run("account quota ann@ --size 100KiB")
+	for _, subject := range []string{"secret1", "secret2"} {
+		f.doubtfulLetter(subject, large, "ann")
+		f.awaitFolder("ann", subject, "INBOX")
+	}
+	f.doubtfulLetter("secret3", large, "ann")
+	f.office().Until("queue list", "the mailbox is full")
+
+	f.office().Later(30 * 24 * time.Hour)
+	for attempts := 2; attempts < 20; attempts++ {
+		f.run("queue retry " + fmt.Sprint(f.Queue().Recipients[0].ID))
+		f.Wait("an attempt", func() bool { return f.Queue().Recipients[0].Attempts >= attempts })
+	}
+
+	f.office().IMAP("ann@"+domain, password, "SELECT INBOX", `STORE 1:* +FLAGS (\Deleted)`, "EXPUNGE")
+	f.awaitFolder("ann", "secret3", "INBOX")
+	f.has(f.inbox("bob")+f.office().IMAP("bob@"+domain, password, "STATUS Junk (MESSAGES)"), "!secret", "!gone@", "MESSAGES 0")
+	f.Verify()
+}
+
+func TestDeletingJunkEndsItsHold(t *testing.T) {
+	t.Parallel()
+	f := newAgency(t, "cat")
+	f.run("forward add ann@ ann@far.example")
+	f.run("alias add sales@ bob@ cat@ sales@far.example")
+	f.run("account quota ann@ --size 100KiB")
+
+	const expunge = `STORE 1:* +FLAGS (\Deleted)`
+	inJunk := func(user string, commands ...string) {
+		f.has(f.office().IMAP(user+"@"+domain, password, append([]string{"SELECT Junk"}, commands...)...), "! NO ", "! BAD ")
+	}
+	hold := func(subject string) {
+		f.junk(subject, "Hello.", "ann")
+		f.awaitFolder("ann", subject, "Junk")
+	}
+	awaitHeld := func(want string) {
+		t.Helper()
+		f.Wait("holding only "+want, func() bool {
+			var subjects []string
+			for _, h := range heldMail(f.Node) {
+				subjects = append(subjects, h.Subject)
+			}
+			slices.Sort(subjects)
+			return strings.Join(subjects, " ") == want
+		})
+	}
+
+	f.junk("unshown", strings.Repeat("Too large to be shown.\r\n", 2000), "ann")
+	f.junk("shared", "Hello.", "sales")
+	hold("copied")
+	inJunk("ann", "CREATE Later", "COPY 1 Later", expunge, "EXPUNGE")
+	inJunk("bob", expunge, "EXPUNGE")
+
+	hold("deleted")
+	inJunk("ann", expunge, "EXPUNGE")
+	hold("trashed")
+	inJunk("ann", "MOVE 1 Trash")
+	awaitHeld("copied shared unshown")
+
+	inJunk("cat", expunge, "EXPUNGE")
+	awaitHeld("copied unshown")
+
+	hold("emptied")
+	f.run("policy set empty-trash-after 24h")
+	f.office().Later(48 * time.Hour)
+	f.awaitFolder("ann", "emptied", "")
+	hold("last")
+	inJunk("ann", expunge, "EXPUNGE")
+	awaitHeld("copied emptied unshown")
+
+	f.wantSent("ann@far.example", "Hello.", 0)
+	f.wantSent("sales@far.example", "Hello.", 0)
+	f.Verify()
+}
+
+// returnHeader answers a forwarded message as Postfix does if it fails later, and is too large to be returned.
+func (f agency) returnHeader(target string) {
+	f.T.Helper()
+	f.awaitSent(target, "Subject: ")
+	m := f.far.Got()[slices.IndexFunc(f.far.Got(), func(m harness.SinkMessage) bool { return m.To[0] == target })]
+	header, _, _ := strings.Cut(m.Data, "\r\n\r\n")
+	sender := m.From[strings.Index(m.From, "<")+1 : strings.Index(m.From, ">")]
+
+	report := strings.ReplaceAll(`From: MAILER-DAEMON@plain.example
+Subject: Returned
+Content-Type: multipart/report; report-type=delivery-status; boundary=b
+
+--b
+Content-Type: message/delivery-status
+
+Reporting-MTA: dns; far.example
+
+Final-Recipient: rfc822; `+target+`
+Action: failed
+Status: 5.2.2
+Diagnostic-Code: smtp; 552 5.2.2 Mailbox full
+
+--b
+Content-Type: text/rfc822-headers
+
+`, "\n", "\r\n") + header + "\r\n\r\n--b--\r\n"
+	f.office().Must(sendFrom(f.Node, promptClient, "", []byte(report), sender))
+}
+
+func TestKeeperHearsOfALostMessage(t *testing.T) {
+	t.Parallel()
+	f := newAgency(t)
+	f.run("forward add ann@ ann@far.example")
+	f.run("forward add bob@ bob@far.example --keep")
+	f.doubtfulLetter("contract", "Hello.", "ann", "bob")
+
+	f.returnHeader("ann@far.example")
+	f.has(f.Arrives("ann@"+domain, "once a day"), "This mail is lost", "!contract")
+	f.Arrives("ann@"+domain, "Subject: Returned", "From: pat@plain.example", "Subject: contract")
+
+	f.returnHeader("bob@far.example")
+	f.has(f.Arrives("bob@"+domain, "once a day"), "has reached a mailbox here", "bob@far.example (552 5.2.2)")
+	f.has(f.inbox("bob"), "!Returned")
+}
