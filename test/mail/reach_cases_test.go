@@ -19,6 +19,12 @@ const (
 	softFailing  senderProof = "SPF softfail"
 	forgedFar    senderProof = "forged"
 	forgedHosted senderProof = "forged, of our domain"
+
+	// The node's own sources.
+	byForm       senderProof = "a site's form"
+	byAlert      senderProof = "an alert"
+	byInvitation senderProof = "an invitation"
+	bySendmail   senderProof = "sendmail"
 )
 
 var senderDomains = map[senderProof]string{
@@ -37,11 +43,22 @@ type reachLetter struct {
 	junk           bool
 	rescued        bool // everybody who finds it in Junk moves it to the inbox
 
+	stale bool // sendmail also names an address that does not exist
+
 	refusals map[string]string // the replies for the recipients that were not accepted
+	status   int               // of sendmail
 }
 
+// ownSources gives the letters of the node's own sources the last digit of their names.
+var ownSources = map[senderProof]int{byForm: 6, byAlert: 7, byInvitation: 8, bySendmail: 9}
+
+// isOwn reports whether the letter begins in the node, without a user.
+func (l *reachLetter) isOwn() bool { return ownSources[l.proof] != 0 }
+
+func (l *reachLetter) fromOutside() bool { return l.proof != loggedIn && !l.isOwn() }
+
 func (l *reachLetter) proven() bool {
-	return slices.Contains([]senderProof{loggedIn, provenBySPF, provenByDKIM, contactForm}, l.proof)
+	return slices.Contains([]senderProof{loggedIn, provenBySPF, provenByDKIM, contactForm, byInvitation, bySendmail}, l.proof)
 }
 
 // reachStep is an operation of the node, as a command calls it.
@@ -96,7 +113,43 @@ func newReachCase(seed uint64) *reachCase {
 		c.addLetter(1+c.random.IntN(3), c.oneIn(4),
 			loggedIn, provenBySPF, provenByDKIM, contactForm, withoutSPF, softFailing, forgedFar, forgedHosted)
 	}
+
+	if c.oneIn(2) {
+		c.addSpam()
+	}
+	for _, source := range []senderProof{byForm, byAlert, byInvitation, bySendmail} {
+		if c.oneIn(2) {
+			c.addOwnLetter(source)
+		}
+	}
 	return c
+}
+
+// addSpam adds two letters that pass the filter, for the same recipients.
+func (c *reachCase) addSpam() {
+	c.addLetter(2, false, withoutSPF)
+	c.addLetter(0, false, withoutSPF)
+	c.letters[len(c.letters)-1].to = c.letters[len(c.letters)-2].to
+}
+
+func (c *reachCase) addOwnLetter(source senderProof) {
+	recipients := 1
+	if source == bySendmail {
+		recipients += c.random.IntN(2)
+	}
+	c.addLetter(recipients, false, source)
+
+	l := c.letters[len(c.letters)-1]
+	l.name = letterOf(fmt.Sprint(c.seed), source)
+	l.stale = source == bySendmail && c.oneIn(2)
+	l.sender, l.author = "", ""
+	if l.proven() {
+		l.sender = reachPostmaster
+	}
+}
+
+func letterOf(seed string, source senderProof) string {
+	return fmt.Sprintf("letter-%s-%d", seed, ownSources[source])
 }
 
 func drawn[T any](c *reachCase, choices ...T) T { return choices[c.random.IntN(len(choices))] }
@@ -233,6 +286,9 @@ func (c *reachCase) String() string {
 
 	for _, l := range c.letters {
 		lines = append(lines, fmt.Sprintf("%s from %s (%s) to %s; junk: %t, rescued: %t", l.name, l.sender, l.proof, l.to, l.junk, l.rescued))
+		if l.proof == bySendmail {
+			lines = append(lines, fmt.Sprintf("    status %d; also to a removed address: %t", l.status, l.stale))
+		}
 		for _, to := range l.to {
 			if reply := l.refusals[to]; reply != "" {
 				lines = append(lines, "    "+to+" is refused: "+reply)

@@ -119,6 +119,7 @@ func (d reachDirectory) last(kind entryKind) int {
 // ends returns the ends of all paths from some addresses. path has led to these addresses.
 func (d reachDirectory) ends(l *reachLetter, path reachDirectory, addresses ...string) (all []reachEnd) {
 	nested := path.last(groupEntry) > path.last(accountEntry) // the outer group's rule has decided
+	trusted := l.isOwn() && l.proof != bySendmail && !slices.ContainsFunc(path, func(e *reachEntry) bool { return e.redirects })
 
 	for _, address := range addresses {
 		e := d.entry(address)
@@ -129,9 +130,9 @@ func (d reachDirectory) ends(l *reachLetter, path reachDirectory, addresses ...s
 			all = append(all, reachEnd{endsOutside, address, path})
 		case slices.Contains(path, e):
 			all = append(all, reachEnd{endsInLoop, e.address, path})
-		case !nested && !d.mayPost(l, e):
+		case !nested && !trusted && !d.mayPost(l, e):
 			all = append(all, reachEnd{endsRefused, e.address, further})
-		case e.redirects && l.junk:
+		case e.redirects && (l.junk || l.proof == byInvitation):
 			all = append(all, reachEnd{endsInMailbox, e.address, path})
 		default:
 			if e.keeps {
@@ -154,8 +155,13 @@ func (d reachDirectory) placesOf(person string) []string {
 	}
 
 	for i := 0; i < len(found); i++ {
-		// Like junk, the node's own reports pass no script.
-		for _, end := range slices.Concat(d.ends(&reachLetter{}, nil, found[i]), d.ends(&reachLetter{junk: true}, nil, found[i])) {
+		for _, end := range d.ends(&reachLetter{}, nil, found[i]) {
+			for _, e := range end.path {
+				if e.redirects { // each script on the way keeps a copy of a report
+					add(e.address)
+				}
+			}
+
 			if !end.fails() {
 				add(end.address)
 				continue

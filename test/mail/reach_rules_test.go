@@ -12,6 +12,8 @@ const (
 	ruleKept    = "all keep their mail and rights"
 	ruleForged  = "a forged address gets nothing"
 	rulePreview = "the preview agrees"
+	ruleTrue    = "nobody is told something false"
+	ruleFew     = "notices do not grow with the spam"
 )
 
 // letterJudge compares what people see of one letter with the model.
@@ -29,6 +31,8 @@ func (c *reachCase) judge(afterRescue bool) (faults []string) {
 		j := &letterJudge{reachCase: c, letter: l, released: afterRescue && l.rescued}
 		j.checkReplies()
 		j.checkForged()
+		j.checkTruth()
+		j.checkOwn()
 		for _, end := range j.accepted {
 			j.checkEnd(end)
 		}
@@ -41,6 +45,7 @@ func (c *reachCase) judge(afterRescue bool) (faults []string) {
 		faults = append(faults, j.faults...)
 	}
 
+	faults = append(faults, c.checkNotices()...)
 	slices.Sort(faults)
 	return slices.Compact(faults)
 }
@@ -62,10 +67,10 @@ func (j *letterJudge) count(kind func(sighting) bool, places ...string) int {
 	return len(matching(j.sightingsOf(j.letter.name), func(s sighting) bool { return kind(s) && slices.Contains(places, s.place) }))
 }
 
-// hasNotice reports whether a place has a report of the letter, or a message that names no letter.
+// hasNotice reports whether a place has a report of the letter, or a notice, which covers all letters.
 func (j *letterJudge) hasNotice(place string) bool {
 	return j.count(sighting.isReport, place) > 0 ||
-		slices.ContainsFunc(j.sightingsOf(""), func(s sighting) bool { return s.place == place })
+		slices.ContainsFunc(j.seen, func(s sighting) bool { return s.place == place && s.isNotice() })
 }
 
 // endsLike returns all paths with the same end. One copy may serve them all.
@@ -90,7 +95,7 @@ func (j *letterJudge) checkReplies() {
 		switch reply := j.letter.refusals[to]; {
 		case reply == "":
 			j.accepted = append(j.accepted, ends...)
-			if !reachable && !j.anybodyKnows(ends...) {
+			if !reachable && !j.anybodyKnows(ends...) && !slices.ContainsFunc(ends, j.mayEndInSilence) {
 				j.fail(ruleReached, "%s leads to nobody; want a refusal or a report", to)
 			}
 		case reachable || reply[0] != '5':
@@ -136,6 +141,7 @@ func (j *letterJudge) checkRefused(end reachEnd) {
 
 	switch account := refusedForwarder(end); {
 	case enteredAnyway: // as a member of another group
+	case j.mayEndInSilence(end):
 	case account != nil && !account.redirects:
 		j.checkArrived(account.address)
 	case account == nil && !j.letter.junk:
@@ -145,16 +151,24 @@ func (j *letterJudge) checkRefused(end reachEnd) {
 	}
 }
 
+// mayEndInSilence reports whether a group has refused a letter that cannot be returned, and that one of its
+// readers has got in another way.
+func (j *letterJudge) mayEndInSilence(end reachEnd) bool {
+	return end.kind == endsRefused && refusedForwarder(end) == nil && (!j.letter.proven() || j.letter.junk) && j.hasReader(j.entry(end.address))
+}
+
 // checkFailure wants a report for a proven sender, and otherwise a notice and the text for an owner.
 // Of a group's member, a report to an owner is enough.
 func (j *letterJudge) checkFailure(end reachEnd) {
 	ends := j.endsLike(end)
 	owners := j.ownersPlaces(ends...)
 	ofMember := slices.ContainsFunc(ends, func(e reachEnd) bool { return e.kind == endsOutside && e.path.last(groupEntry) >= 0 })
-	ownerHasIt := j.count(sighting.hasText, owners...) > 0 && j.count(sighting.isReport, owners...) > 0
+	ownerHasIt := j.count(sighting.hasText, owners...) > 0 && slices.ContainsFunc(owners, j.hasNotice)
+	served := j.letter.fromOutside() && slices.ContainsFunc(ends, func(e reachEnd) bool { return j.hasReader(e.path[0]) })
 
 	switch {
 	case j.senderWasTold():
+	case served && slices.ContainsFunc(owners, j.hasNotice):
 	case j.letter.proof == loggedIn && j.readsNowhere(j.letter.sender):
 	case ofMember && slices.ContainsFunc(ends, func(e reachEnd) bool { return j.readsNowhere(e.groupOwner()) }):
 	case ofMember && (ownerHasIt || j.count(sighting.isReport, owners...) > 0):
@@ -185,7 +199,8 @@ func (d reachDirectory) readsNowhere(person string) bool {
 	return len(ends) > 0 && !slices.ContainsFunc(ends, func(e reachEnd) bool { return !strings.HasSuffix(e.address, fullDomain) })
 }
 
-// checkHeld checks junk for an outside address, unless the address that passes it on also leads to a mailbox.
+// checkHeld checks junk for an outside address. If the address that passes it on also leads to a mailbox, it is
+// enough that a rescue there sends it on.
 func (j *letterJudge) checkHeld(end reachEnd) {
 	ends := j.endsLike(end)
 	for _, e := range ends {
@@ -194,6 +209,9 @@ func (j *letterJudge) checkHeld(end reachEnd) {
 			last = account
 		}
 		behind := slices.Concat(j.ends(j.letter, e.path[:last], e.path[last].address), j.ends(j.letter, nil, e.path[last].address))
+		if j.released && !end.fails() && slices.ContainsFunc(behind, reachEnd.isMailbox) {
+			j.checkArrived(end.address)
+		}
 		if slices.ContainsFunc(behind, func(e reachEnd) bool { return e.isMailbox() || refusedForwarder(e) != nil || j.isClosedLoop(e) }) {
 			return
 		}
@@ -220,7 +238,15 @@ func (j *letterJudge) isClosedLoop(end reachEnd) bool {
 
 // keepers returns the places that may have a copy because it failed or was held.
 func (j *letterJudge) keepers() []string {
-	return j.ownersPlaces(matching(j.accepted, func(e reachEnd) bool { return e.fails() || j.letter.junk && !e.isMailbox() })...)
+	return j.ownersPlaces(matching(j.accepted, func(e reachEnd) bool {
+		return (e.fails() || j.letter.junk && !e.isMailbox()) && !j.needsNoKeeper(e)
+	})...)
+}
+
+// needsNoKeeper reports whether a group has refused a letter that cannot be returned, and that a member has.
+func (j *letterJudge) needsNoKeeper(end reachEnd) bool {
+	return end.kind == endsRefused && refusedForwarder(end) == nil && !j.letter.proven() &&
+		slices.ContainsFunc(j.accepted, func(e reachEnd) bool { return e.isMailbox() && j.isMember(e.address, j.entry(end.address)) })
 }
 
 func (l *reachLetter) mayForge(address string) bool {
@@ -242,10 +268,10 @@ func (j *letterJudge) checkSighting(s sighting) {
 	case l.mayForge(s.place): // see checkForged
 	case s.isCopy():
 		j.checkCopy(s)
-	case slices.Contains(j.keepers(), s.place):
+	case slices.Contains(j.keepers(), s.place), l.stale && s.place == reachPostmaster:
 	case !slices.ContainsFunc(j.accepted, reachEnd.fails) || !slices.Contains(j.placesOf(l.sender), s.place):
 		j.fail(ruleKept, "%s, want no report there", s)
-	case s.place == l.sender && l.proof != loggedIn:
+	case s.place == l.sender && l.fromOutside():
 		for _, end := range j.accepted {
 			if undeliverable(end.address) && strings.Contains(s.text, end.address) {
 				j.fail(ruleKept, "the report to the sender names %s, want only %s", end.address, l.to)
@@ -308,7 +334,7 @@ func (j *letterJudge) checkPreview(p reachPreview) {
 	var delivered []string
 	for _, s := range matching(j.sightingsOf(j.letter.name), sighting.isCopy) {
 		// A keeper has a copy only because another server has failed.
-		isKept := slices.Contains(j.keepers(), s.place) && s.folder != "" && j.count(sighting.isReport, s.place) > 0
+		isKept := slices.Contains(j.keepers(), s.place) && s.folder != "" && j.hasNotice(s.place)
 		if !isKept || slices.Contains(p.Mailboxes, s.place) {
 			delivered = append(delivered, s.place)
 		}

@@ -38,7 +38,33 @@ func newSighting(place, text string) sighting {
 	if m, err := mail.ReadMessage(strings.NewReader(text)); err == nil {
 		s.header = m.Header
 	}
+
+	for _, fixed := range fixedTexts {
+		if seed := fixed.seed.FindStringSubmatch(text); seed != nil && strings.Contains(text, fixed.sign) && !s.isNotice() {
+			s.letter = letterOf(seed[1], fixed.source)
+			s.text = strings.ReplaceAll(text, fixed.body, letterText)
+			if !strings.Contains(s.header.Get("Content-Type"), "report") {
+				s.header["Subject"] = []string{s.letter}
+			}
+		}
+	}
 	return s
+}
+
+// fixedTexts recognises the letters whose words the node chooses, and the reports about them.
+var fixedTexts = []struct {
+	source     senderProof
+	seed       *regexp.Regexp
+	sign, body string
+}{
+	{byAlert, regexp.MustCompile(`\nTo: <?\w+\.(\d+)@`), "alerts reach you", "alerts reach you"},
+	{byInvitation, regexp.MustCompile(`password for new\.(\d+)@`), "", "/invitation?token"},
+}
+
+// isNotice reports whether the message tells of held or kept mail.
+func (s sighting) isNotice() bool {
+	subject := s.header.Get("Subject")
+	return strings.HasPrefix(subject, "Kept here") || strings.HasPrefix(subject, "Not passed on")
 }
 
 func (s sighting) isCopy() bool   { return s.header.Get("Subject") == s.letter && s.hasText() }
@@ -55,7 +81,7 @@ func (s sighting) seed() string {
 	if match := letterName.FindStringSubmatch(s.letter); match != nil {
 		return match[1]
 	}
-	if match := seedInPlace.FindStringSubmatch(s.place); match != nil {
+	if match := seedInPlace.FindStringSubmatch(s.place + " " + s.header.Get("To")); match != nil {
 		return match[1]
 	}
 	return ""
@@ -81,8 +107,8 @@ func (w *reachWorld) look(cases []*reachCase) {
 	for _, s := range common {
 		bySeed[s.seed()] = append(bySeed[s.seed()], s)
 	}
-	// Mail that names no case counts for all of them. One message for each place is enough.
-	anyNotice := slices.CompactFunc(bySeed[""], func(a, b sighting) bool { return a.place == b.place })
+	// Mail that names no case counts for all of them. Besides notices, one message for each place is enough.
+	anyNotice := slices.CompactFunc(bySeed[""], func(a, b sighting) bool { return a.place == b.place && !a.isNotice() && !b.isNotice() })
 
 	w.each(cases, func(c *reachCase) error {
 		c.seen = slices.Concat(bySeed[fmt.Sprint(c.seed)], anyNotice)

@@ -35,6 +35,7 @@ type reachWorld struct {
 	verifier storage.Verifier
 	postfix  *harness.Postfix
 	far      *harness.Sink
+	visitor  harness.SiteVisitor
 }
 
 func newReachWorld(t *testing.T) *reachWorld {
@@ -44,7 +45,7 @@ func newReachWorld(t *testing.T) *reachWorld {
 	n := world.Appliance(domain, "victim")
 	n.Stop()
 	n.Flags = append(n.Flags, "--connection-rate", "0", "--ban-offences", "0")
-	n.Start()
+	startWithSite(n)
 	world.Publish(n, domain)
 
 	// Only a listed link and DMARC make junk, so that no case changes another's verdict.
@@ -56,7 +57,8 @@ func newReachWorld(t *testing.T) *reachWorld {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &reachWorld{Node: n, control: control.NewClient(datadir.Dir(n.Data)), verifier: verifier}
+	w := &reachWorld{Node: n, control: control.NewClient(datadir.Dir(n.Data)), verifier: verifier,
+		visitor: harness.NewSiteVisitor(n)}
 	w.startSmarthost(world)
 	return w
 }
@@ -157,7 +159,7 @@ func (w *reachWorld) trySendingAs(c *reachCase) error {
 }
 
 func (w *reachWorld) sendLetters(c *reachCase) error {
-	for _, l := range c.letters {
+	for _, l := range matching(c.letters, func(l *reachLetter) bool { return !l.isOwn() }) {
 		client, err := w.connect(l)
 		if err != nil {
 			return err
