@@ -130,6 +130,9 @@ func openStored(t *testing.T, level int) {
 	if level >= 17 {
 		findKeepers(n)
 	}
+	if level >= 19 {
+		findNotes(n)
+	}
 	n.Verify()
 }
 
@@ -251,6 +254,7 @@ func storeState(t *testing.T, file string) {
 	storeAssistant(n)
 	storePreferred(n)
 	storeKeepers(n)
+	storeNotes(n)
 	storeRepeats(n)
 	storeBackups(n)
 	ann := n.RawIMAP("ann")
