@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/dialect"
 	"trivet/test/internal/harness"
 )
@@ -55,9 +56,19 @@ func mixedDefinitions(c *harness.Cluster, database string) {
 		UPDATE note SET (n, doc) = (SELECT n, doc) WHERE notes() > 0;
 		SELECT place || '=' || sum(n) FROM mine GROUP BY place`
 
+	status, err := c.Nodes[2].Status()
+	if err != nil {
+		c.T.Fatal(err)
+	}
+
+	want := database + ".public=7"
+	if status.Level >= correction.Level { // the corrected index tells über from ü, as PostgreSQL does
+		want = database + ".public=16"
+	}
+
 	c.Nodes[2].Command("", "sql", "-d", database, "-c", define)
 	for _, n := range c.Nodes[1:] {
 		c.Settle()
-		harness.WantAll(c.T, n.Outcome("sql", "-d", database, "-c", use), database+".public=7")
+		harness.WantAll(c.T, n.Outcome("sql", "-d", database, "-c", use), want)
 	}
 }
