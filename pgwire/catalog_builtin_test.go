@@ -17,7 +17,7 @@ var builtInRows = []string{
 	`SELECT typname, oid, typlen, typbyval, typtype, typcategory, typispreferred, typdelim, typelem, typalign,
 		typinput, typoutput, typreceive, typsend, typnotnull, typbasetype, typtypmod FROM pg_type WHERE oid < 10000`,
 	`SELECT typname, typarray FROM pg_type WHERE oid < 10000 AND typtype = 'b'`,
-	`SELECT typname, typname::regtype::oid, format_type(oid, NULL) FROM pg_type WHERE oid < 10000`,
+	`SELECT typname, typname::regtype::oid, format_type(oid, NULL) FROM pg_type WHERE oid < 10000 AND typname <> 'any'`,
 	`SELECT amname, oid, amtype FROM pg_am`,
 	`SELECT nspname, oid FROM pg_namespace WHERE nspname <> 'information_schema'`,
 	`SELECT spcname, oid FROM pg_tablespace`,

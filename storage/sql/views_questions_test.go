@@ -51,13 +51,14 @@ var plainTables = []struct{ name, columns, where string }{
 	{"account", "address, quota_bytes", "true"},
 	{"mailbox", "id, account, name, special_use, messages, bytes, shared", "true"},
 	{"message", "account, mailbox_id, uid, id, received, subject, from_name, from_address, size, answered", "true"},
-	{"my_email", "mailbox_id, mailbox, uid, received, direction, junk, from_name, from_address, size", "true"},
-	{"email", "mailbox_id, uid, received, subject, from_name, from_address, answered, automatic", "received > '2026-10-31'"},
+	{"my_email", "account, mailbox_id, mailbox, uid, received, direction, junk, from_name, from_address, size", "true"},
+	{"email", "account, mailbox_id, uid, received, subject, from_name, from_address, answered, automatic, direction, thread, message_id",
+		"received > '2026-10-31'"},
 }
 
 const plainIndexes = `CREATE UNIQUE INDEX a ON mailbox (id); CREATE UNIQUE INDEX b ON message (mailbox_id, uid);
 	CREATE INDEX c ON message (mailbox_id, received); CREATE INDEX d ON message (from_address);
-	CREATE INDEX e ON my_email (received); CREATE INDEX f ON email (mailbox_id, uid);`
+	CREATE INDEX e ON my_email (received); CREATE INDEX f ON email (mailbox_id, uid); CREATE INDEX g ON email (thread);`
 
 // copier is a sink that inserts its rows into a table.
 type copier struct {
