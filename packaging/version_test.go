@@ -37,9 +37,14 @@ const history = `
 
 // ascending fails unless the packages in $OLD have lower versions than those in $NEW.
 const ascending = `
-	dpkg --compare-versions $(dpkg-deb -f $OLD/*.deb Version) lt $(dpkg-deb -f $NEW/*.deb Version)
-	of() { rpm -qp --qf '%{EVR}' $1/*.rpm; }
-	test $(rpm --eval "%{lua:print(rpm.vercmp('$(of $OLD)', '$(of $NEW)'))}") = -1`
+	for name in trivet trivet-sendmail; do
+		dpkg --compare-versions $(dpkg-deb -f $OLD/${name}_*.deb Version) lt $(dpkg-deb -f $NEW/${name}_*.deb Version)
+	done
+
+	of() { rpm -qp --qf '%{EVR}' $1/*.$machine.rpm; }
+	for machine in x86_64 noarch; do
+		test $(rpm --eval "%{lua:print(rpm.vercmp('$(of $OLD)', '$(of $NEW)'))}") = -1
+	done`
 
 // TestVersionsAscend has dpkg and rpm order the releases, later builds, and the next release.
 func TestVersionsAscend(t *testing.T) {
