@@ -28,7 +28,8 @@ const (
 // /etc/hosts, invents a name for the machine's IPv6 address, and passes all else on to stubUpstream.
 type stub struct {
 	t     *testing.T
-	hosts string // the file that is mounted on /etc/hosts
+	hosts string      // the file that is mounted on /etc/hosts
+	alone atomic.Bool // whether it fails all that it would pass on
 }
 
 func newStub(t *testing.T, hosts ...string) *stub {
@@ -61,6 +62,12 @@ func (s *stub) revealUpstream(server string) {
 // blockUpstream leaves only the stub a way to the DNS, as a firewall does that allows only DNS over TLS.
 func (s *stub) blockUpstream() { s.revealUpstream("127.0.0.3") }
 
+// loseUpstream leaves the stub only its own answers.
+func (s *stub) loseUpstream() {
+	s.blockUpstream()
+	s.alone.Store(true)
+}
+
 func (s *stub) write(file, text string) {
 	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 		s.t.Fatal(err)
@@ -84,7 +91,11 @@ func (s *stub) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 		}
 	}
 
-	if !reply.Authoritative {
+	switch {
+	case reply.Authoritative:
+	case s.alone.Load():
+		reply.Rcode = dns.RcodeServerFailure
+	default:
 		var err error
 		if reply, err = dns.Exchange(query, stubUpstream+":53"); err != nil {
 			return
@@ -263,7 +274,8 @@ func TestFailoverPassesTheStubBy(t *testing.T) {
 		}
 		withdraws(2, addresses[:2]) // by now, a leader has looked up all addresses
 
-		resolved.blockUpstream()
+		resolved.loseUpstream()
+		resolved.setHosts(hosts[:2]...) // two names get the machine's own answer, and one gets none
 		c.Nodes[2].Start()
 		c.Settle()
 		withdraws(0, addresses[1:])

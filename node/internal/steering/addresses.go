@@ -3,7 +3,6 @@ package steering
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -20,9 +19,9 @@ import (
 // usualTTL is the TTL of the service name's addresses, in seconds.
 const usualTTL = 60
 
-// nodeAddresses returns the addresses at which clients reach each member, by its ID. With
-// [publicdns.ErrUnchecked], it still returns those of the other members.
-func (p part) nodeAddresses(ctx context.Context, members []raft.Member) (_ map[string][]netip.Addr, unchecked error) {
+// nodeAddresses returns the addresses at which clients reach each member, by its ID. If a lookup
+// fails, it returns the first error with the addresses of the other members.
+func (p part) nodeAddresses(ctx context.Context, members []raft.Member) (_ map[string][]netip.Addr, failed error) {
 	hosts, err := p.Hosts(ctx)
 	if err != nil {
 		return nil, err
@@ -34,17 +33,11 @@ func (p part) nodeAddresses(ctx context.Context, members []raft.Member) (_ map[s
 		if i < 0 {
 			continue
 		}
-		if all[h.Node], err = p.addressesOf(ctx, public, h, members[i]); err == nil {
-			continue
+		if all[h.Node], err = p.addressesOf(ctx, public, h, members[i]); err != nil {
+			failed = cmp.Or(failed, fmt.Errorf("find the address of node %s: %w", h.Node, err))
 		}
-
-		err = fmt.Errorf("find the address of node %s: %w", h.Node, err)
-		if !errors.Is(err, publicdns.ErrUnchecked) {
-			return nil, err
-		}
-		unchecked = cmp.Or(unchecked, err)
 	}
-	return all, unchecked
+	return all, failed
 }
 
 // addressesOf returns a node's public addresses. Behind NAT only its host name tells them, and in a
@@ -70,12 +63,15 @@ func (p part) addressesOf(
 	if ip.IsLoopback() && p.Settings.Resolver == "" && strings.HasPrefix(strings.ToLower(m.Address), h.Name+":") {
 		return nil, fmt.Errorf("%s leads to loopback, as from /etc/hosts: %w", h.Name, publicdns.ErrUnchecked)
 	}
-	return []netip.Addr{ip}, err
+	if err != nil {
+		return nil, err
+	}
+	return []netip.Addr{ip}, nil
 }
 
 // withRemembered completes a result of [part.nodeAddresses] with the addresses that a leader has found
 // before, and stores it for the next time. So failover goes on while the public DNS cannot be asked.
-func (p part) withRemembered(ctx context.Context, found map[string][]netip.Addr, unchecked error) (map[string][]netip.Addr, error) {
+func (p part) withRemembered(ctx context.Context, found map[string][]netip.Addr, failed error) (map[string][]netip.Addr, error) {
 	remembered := map[string][]netip.Addr{}
 	if err := p.LoadSetting(ctx, settingAddresses, &remembered); err != nil {
 		return nil, err
@@ -87,7 +83,7 @@ func (p part) withRemembered(ctx context.Context, found map[string][]netip.Addr,
 			addresses = remembered[id]
 		}
 		if len(addresses) == 0 {
-			missing = unchecked
+			missing = failed
 		}
 		found[id] = slices.SortedFunc(slices.Values(addresses), netip.Addr.Compare)
 	}

@@ -53,7 +53,7 @@ func (p part) locatorOf(ctx context.Context, members []raft.Member) locator {
 	}
 
 	found, err := p.nodeAddresses(ctx, members)
-	if err == nil || errors.Is(err, publicdns.ErrUnchecked) {
+	if found != nil {
 		found, err = p.withRemembered(ctx, found, err)
 	}
 	return func() (map[string][]netip.Addr, error) { return found, err }
