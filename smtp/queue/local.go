@@ -21,6 +21,8 @@ func (w *worker) deliverOne(r storage.QueueRecipient) reply {
 	switch {
 	case err != nil:
 		return w.localFailure(r, err)
+	case !to.Known() && kind == submit.KeptWaited:
+		return localReply(450, "4.2.1", "the account %s is gone; restore it, or give its address to a successor", r.Address)
 	case !to.Known(), r.Notify&storedqueue.NotifyMissing != 0: // not even the catch-all gets that
 		return localReply(550, "5.1.1", "there is no mailbox %s", r.Address)
 	case to.Full(0) && kind != submit.KeptWaited:
@@ -40,7 +42,7 @@ func (w *worker) localTarget(r storage.QueueRecipient) (kind submit.Kind, to sto
 		return kind, to, err
 	}
 	if m.Kept && r.Mailbox() && w.q.keeping != nil {
-		to.Accounts, err = w.q.keeping.Keepers(w.ctx, r.Address, 0)
+		to.Accounts, err = w.keepersOfWaiting(r)
 		return submit.KeptWaited, to, err
 	}
 
@@ -52,6 +54,22 @@ func (w *worker) localTarget(r storage.QueueRecipient) (kind submit.Kind, to sto
 		return submit.LoginLink, to, err
 	}
 	return submit.Rerouted, to, err
+}
+
+// keepersOfWaiting returns who gets kept mail that has waited for an account, which may have a new name by now. If
+// the account is gone, that is nobody: neither the postmaster nor a catch-all may read its mail.
+func (w *worker) keepersOfWaiting(r storage.QueueRecipient) ([]storage.Account, error) {
+	way, err := w.q.routeOf(w.ctx, r.Address)
+	if err != nil || !way.Assigned() {
+		return nil, err
+	}
+
+	for _, step := range way {
+		if step.Account != 0 {
+			return w.q.keeping.Keepers(w.ctx, step.Address, 0)
+		}
+	}
+	return nil, nil
 }
 
 // localFailure returns the reply for a group's refusal, or the one that defers a local recipient after an error

@@ -75,6 +75,52 @@ func TestKeptMailStaysWithItsAccount(t *testing.T) {
 	f.Verify()
 }
 
+func TestWaitingKeptMailFollowsItsAccount(t *testing.T) {
+	t.Parallel()
+	f := newAgency(t, "cat")
+	f.run("alias set postmaster@ bob@")
+
+	large := strings.Repeat("A long letter.\r\n", 300)
+	for _, user := range []string{"ann", "cat"} {
+		f.run("forward add " + user + "@ gone@far.example")
+		f.run("account quota " + user + "@ --size 1KiB")
+		f.doubtfulLetter("first", large, user)
+		f.awaitFolder(user, "first", "INBOX")
+		f.doubtfulLetter("secret-of-"+user, large, user)
+	}
+
+	// Each account waits for its second letter, and for its notice.
+	awaitAttempts := func(n int) {
+		t.Helper()
+		f.Wait("four waiting messages", func() bool {
+			f.Try("", "queue", "retry", "--all")
+			waiting := f.Queue().Recipients
+			for _, r := range waiting {
+				if r.Attempts < n || r.Address == "gone@far.example" {
+					return false
+				}
+			}
+			return len(waiting) == 4
+		})
+	}
+	awaitAttempts(1)
+
+	f.run("account disable ann@")
+	f.run("account rename ann@ anna@")
+	f.run("account remove cat@")
+	awaitAttempts(f.Queue().Recipients[0].Attempts + 3)
+
+	f.run("account enable anna@")
+	f.run("account restore cat@")
+	for _, user := range []string{"anna", "cat"} {
+		f.run("account quota " + user + "@ --size 1MiB")
+	}
+	f.run("queue retry --all")
+	f.Arrives("anna@"+domain, "secret-of-ann")
+	f.Arrives("cat@"+domain, "secret-of-cat")
+	f.has(f.inbox("bob")+f.inbox("admin"), "!secret", "!gone@")
+}
+
 func TestDeletingJunkEndsItsHold(t *testing.T) {
 	t.Parallel()
 	f := newAgency(t, "cat")
