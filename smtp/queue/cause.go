@@ -40,6 +40,7 @@ var causesByCode = map[string]cause{
 	"7.20": causeUnproven, "7.21": causeUnproven, "7.22": causeUnproven,
 	"7.23": causeUnproven, "7.24": causeUnproven,
 	"7.25": causeUnproven, "7.26": causeUnproven, "7.27": causeUnproven,
+	"7.29": causeRefused, "7.40": causeUnproven,
 	"7.509": causeUnproven, "7.515": causeUnproven,
 }
 
@@ -58,6 +59,7 @@ var causesByText = []struct {
 	{regexp.MustCompile(` (spf|dkim|dmarc) `), causeUnproven},
 	{regexp.MustCompile(` spam\b| blocked|content denied`), causeUnwanted},
 	{regexp.MustCompile(`mailbox unavailable`), causeNoAddress},
+	{regexp.MustCompile(`policy sendmail-outside`), causeRefused},
 }
 
 // causesByReply maps basic reply codes to causes, as a last resort. 550 and 554 are too vague.
@@ -79,6 +81,8 @@ func causeOf(reply string) cause {
 		return causeDropped
 	case reply == "" || status == "4.4.1": // while 5.4.1 is Microsoft's unknown address
 		return causeUnreachable
+	case status == "5.7.30" && strings.Contains(text, " DKIM "): // Gmail's use of the code for REQUIRETLS
+		return causeUnproven
 	case !isEnhanced(status):
 		return causeByText(reply, causesByReply[code])
 	}
