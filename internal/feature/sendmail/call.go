@@ -11,8 +11,12 @@ import (
 	"trivet/storage/message"
 )
 
-// maxInput bounds the command's memory. The node applies the limit for messages.
-const maxInput = 256 << 20
+const (
+	// maxInput bounds the command's memory. The node applies the limit for messages.
+	maxInput = 256 << 20
+	// A larger input gets room for maxInput at once. Unused pages cost nothing, but the copies of growth do.
+	largeInput = 8 << 20
+)
 
 // Call is a command line of sendmail.
 type Call struct {
@@ -117,7 +121,8 @@ func (c *Call) addRecipients(lists ...string) error {
 }
 
 // Read returns the message with CRLF line ends, and completes the envelope. It reads all before the node is
-// called, because cron writes for as long as a job runs.
+// called, because cron writes for as long as a job runs. Of an input beyond maxInput it returns the beginning
+// with a greater Size, so that the node can report the message, but never deliver it.
 func (c *Call) Read(in io.Reader) (content []byte, err error) {
 	if len(c.To) == 0 && !c.fromHeader {
 		return nil, failure(exitUsage, "name the recipients, or give -t to read them from the header")
@@ -126,15 +131,18 @@ func (c *Call) Read(in io.Reader) (content []byte, err error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxInput)
 	for lines.Scan() && (c.keepDots || !bytes.Equal(lines.Bytes(), []byte("."))) {
-		if content = append(append(content, lines.Bytes()...), "\r\n"...); len(content) > maxInput {
-			return nil, failure(exitData, "the message is too large")
+		if c.Size += int64(len(lines.Bytes()) + len("\r\n")); c.Size > maxInput {
+			break
 		}
+		if c.Size > largeInput && cap(content) < maxInput {
+			content = append(make([]byte, 0, maxInput), content...)
+		}
+		content = append(append(content, lines.Bytes()...), "\r\n"...)
 	}
 	if err := lines.Err(); err != nil {
 		return nil, failure(exitIO, "read the message: %v", err)
 	}
 
-	c.Size = int64(len(content))
 	if c.fromHeader {
 		err = c.addRecipients(recipientFields(content)...)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -46,6 +47,31 @@ func TestCommandLines(t *testing.T) {
 func TestCutMessageFails(t *testing.T) {
 	if _, err := io.ReadAll(&exactly{io.LimitedReader{R: strings.NewReader("abc"), N: 4}}); err == nil {
 		t.Error("three bytes of four were read without an error")
+	}
+}
+
+// endlessLines is the output of a job that never stops.
+type endlessLines struct{}
+
+func (endlessLines) Read(p []byte) (int, error) { return copy(p, logLine), nil }
+
+var logLine = strings.Repeat("x", 999) + "\n"
+
+func TestEndlessInputIsCut(t *testing.T) {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	c := Call{Envelope: Envelope{To: []string{"root"}}}
+	content, err := c.Read(endlessLines{})
+	runtime.ReadMemStats(&after)
+
+	if err != nil || c.Size <= int64(len(content)) {
+		t.Fatalf("%d bytes are announced as %d, %v; want a beginning that the node refuses and reports", len(content), c.Size, err)
+	}
+	if used := after.TotalAlloc - before.TotalAlloc; used > maxInput*5/4 {
+		t.Errorf("reading has allocated %d bytes, want little more than %d", used, maxInput)
+	}
+	if result := Send(t.Context(), t.TempDir()+"/missing", c.Envelope, content); result.Status != exitData {
+		t.Errorf("the status is %d without a node, want %d", result.Status, exitData)
 	}
 }
 

@@ -22,6 +22,9 @@ func Send(ctx context.Context, dir string, e Envelope, content []byte) Result {
 
 	for {
 		result := attempt(dir, e, content)
+		if e.Size > maxInput {
+			return failure(exitData, "the message was sent to nobody: it is too large")
+		}
 		if !result.Busy {
 			return result
 		}
@@ -55,6 +58,7 @@ func attempt(dir string, e Envelope, content []byte) (r Result) {
 	_ = conn.SetDeadline(time.Now().Add(timeout))
 	_ = json.NewEncoder(conn).Encode(e)
 	_, _ = conn.Write(content)
+	_ = conn.CloseWrite() // the node must not wait for the rest of a message that was cut
 	if err := json.NewDecoder(conn).Decode(&r); err != nil {
 		return failure(exitTemporary, "the node did not confirm the message: %v", err)
 	}
