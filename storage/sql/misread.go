@@ -13,8 +13,8 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// warningSession warns of dates that SQLite misreads, and with [mailview.Warning]. It is below any translator, so it sees only what that has
-// left to SQLite.
+// warningSession warns of dates that SQLite misreads, and with [mailview.Warning]. It is below any translator, so it
+// sees only what that has left to SQLite.
 type warningSession struct {
 	SQLSession
 	inMail bool

@@ -22,10 +22,10 @@ func Warning(tokens []syntax.Token) string {
 	}
 
 	groups := slices.ContainsFunc(tokens, func(t syntax.Token) bool { return t.Is("GROUP") || t.Is("PARTITION") })
-	inCondition := false
+	inCondition, readsCopies := false, inQueriesOfCopies(tokens)
 	for i, t := range tokens {
 		inCondition = t.Is("WHERE") || t.Is("ON") || inCondition && !t.Is("SELECT") && !t.Is("ORDER") && !t.Is("JOIN")
-		if !isColumnMailbox(tokens, i, others) || at(tokens, i+1).Is("=") && at(tokens, i+2).Text == "'INBOX'" {
+		if !isColumnMailbox(tokens, i, others, readsCopies[i]) || at(tokens, i+1).Is("=") && at(tokens, i+2).Text == "'INBOX'" {
 			continue
 		}
 
@@ -37,12 +37,42 @@ func Warning(tokens []syntax.Token) string {
 	return ""
 }
 
+// inQueriesOfCopies reports for each token whether the innermost SELECT around it reads a view of [perMailbox].
+func inQueriesOfCopies(tokens []syntax.Token) []bool {
+	queries := make([]int, len(tokens)) // each token's, as the position of its SELECT
+	reads := make([]bool, len(tokens))
+	var outer []int
+	query := 0
+	for i, t := range tokens {
+		switch {
+		case t.Is("("):
+			outer = append(outer, query)
+		case t.Is(")") && len(outer) > 0:
+			query, outer = outer[len(outer)-1], outer[:len(outer)-1]
+		case t.Is("SELECT"):
+			query = i
+		case perMailbox.Has(nameAt(tokens, i)) && isRelation(tokens, i):
+			reads[query] = true
+		}
+		queries[i] = query
+	}
+
+	for i, query := range queries {
+		reads[i] = reads[query]
+	}
+	return reads
+}
+
 // isColumnMailbox reports whether a token is the column mailbox, unless it is that of one of the other relations.
-func isColumnMailbox(tokens []syntax.Token, i int, others []string) bool {
+// readsOther says that its own query reads one of them.
+func isColumnMailbox(tokens []syntax.Token, i int, others []string, readsOther bool) bool {
 	if !strings.EqualFold(nameAt(tokens, i), "mailbox") || isRelation(tokens, i) || at(tokens, i+1).Is(".") || at(tokens, i-1).Is("AS") {
 		return false
 	}
-	return !at(tokens, i-1).Is(".") || !slices.Contains(others, strings.ToLower(nameAt(tokens, i-2)))
+	if !at(tokens, i-1).Is(".") {
+		return !readsOther
+	}
+	return !slices.Contains(others, strings.ToLower(nameAt(tokens, i-2)))
 }
 
 // namesOf returns the names and aliases under which a statement reads some views.
