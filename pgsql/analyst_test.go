@@ -56,7 +56,7 @@ func TestHelpersOfATranslationAreInvisible(t *testing.T) {
 		{"SELECT value FROM generate_series(1, 1), t", "own"},
 		{"SELECT (SELECT value || id FROM generate_series(1, 1)) FROM t", "own2"},
 		{"SELECT -g AS value FROM generate_series(1, 2) g ORDER BY value", "-2; -1"},
-		{"SELECT key, j.value FROM generate_series(1, 1) g, json_each('{\"k\": 7}') j", "k | 7"},
+		{"SELECT j.key, j.value FROM generate_series(1, 1) g, json_each('{\"k\": 7}') j", "k | 7"},
 
 		{"SELECT value FROM generate_series(1, 2) a, generate_series(1, 2) b", "42702"},
 		{"SELECT key FROM generate_series(1, 2)", "42703"},
@@ -67,6 +67,28 @@ func TestHelpersOfATranslationAreInvisible(t *testing.T) {
 		{"SELECT count(*) FROM t JOIN generate_series(1, 3) USING (id)", "0A000"},
 		{"SELECT count(*) FROM t NATURAL JOIN unnest(ARRAY[1])", "0A000"},
 		{"SELECT (SELECT sum(id) FROM generate_series(1, 2)) FROM (SELECT 5 AS id)", "0A000"},
+	})
+}
+
+func TestHelpersLeaveSQLitesNamesAlone(t *testing.T) {
+	t.Parallel()
+	play(t, [][2]string{
+		{"CREATE TABLE t (tags)", ""},
+		{"INSERT INTO t VALUES ('[7]')", ""},
+
+		// The helper of a subquery hides nothing outside it.
+		{"SELECT rowid, (SELECT sum(g) FROM generate_series(1, 3) g) FROM t", "1 | 6"},
+		{"SELECT value, (SELECT sum(g) FROM generate_series(1, 3) g) FROM t, json_each(tags)", "7 | 6"},
+
+		{"SELECT value FROM t, json_each(tags), generate_series(1, 1)", "42702"},
+		{"SELECT j.value, g.value FROM t, json_each(tags) j, generate_series(1, 1) g", "7 | 1"},
+		{"SELECT (SELECT g.value FROM json_each(tags) g) FROM t, generate_series(1, 1) g", "7"},
+
+		// A query that lists the number as value means it in all clauses but ORDER BY.
+		{"SELECT value * 2 AS value FROM generate_series(5, 7) WHERE value > 5", "12; 14"},
+		{"SELECT sum(value) AS value FROM generate_series(5, 7) WHERE value > 5", "13"},
+		{"SELECT -value AS value FROM generate_series(1, 2) ORDER BY value", "-2; -1"},
+		{"SELECT g % 2 AS value, count(*) FROM generate_series(5, 7) g GROUP BY value", "0 | 1; 1 | 2"},
 	})
 }
 

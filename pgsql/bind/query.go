@@ -210,8 +210,9 @@ func (b *binder) term(n syntax.Node, sorted bool) term {
 			t.rows = append(t.rows, columns)
 		}
 	case *syntax.Select:
-		if b.scope.listsSets = b.listsSets(n.Items); b.scope.listsSets {
+		if b.listsSets(n.Items) {
 			b.sets++
+			b.scope.listsSets = slices.ContainsFunc(n.Items, b.callsSet)
 		}
 
 		b.scope.qualifies = true

@@ -19,7 +19,8 @@ type scope struct {
 	hasAggregateOrWindow bool       // it has an aggregate or a window function
 	arrays               [][]string // SQL of the arrays that set-returning functions in the list expand, by their nesting
 	set                  string     // name of the json_each table that expands them
-	listsSets            bool       // the list may call such a function
+	listsSets            bool       // the list itself calls such a function
+	listsValue           bool       // the list reads generate_series as value, which then hides a result of that name
 	lastSet              int        // the token of the latest such function
 	aggregatedSets       []int      // the tokens of those within an aggregate
 
@@ -129,6 +130,9 @@ func (b *binder) resolve(n *syntax.Name) (r *relation, c *column, certain bool) 
 			}
 		}
 
+		if s.listsValue && n.Qualifier == "" && strings.EqualFold(n.Name, "value") {
+			return nil, nil, certain
+		}
 		if c := b.find(s.results, n.Name); c != nil && n.Qualifier == "" && certain {
 			return &relation{}, c, true
 		}

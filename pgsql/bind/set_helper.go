@@ -21,6 +21,21 @@ func (s *scope) hasHelper() bool {
 	return s.listsSets || slices.ContainsFunc(s.relations, (*relation).isEmulated)
 }
 
+// callsSet reports whether an item calls a set-returning function outside its subqueries.
+func (b *binder) callsSet(item *syntax.Item) bool {
+	b.spend(item.To - item.From)
+	tokens := b.tree.Tokens
+	for i := item.From; i+1 < item.To; i++ {
+		t, next := tokens[i], tokens[i+1]
+		if t.Is("(") && (next.Is("SELECT") || next.Is("WITH")) {
+			i = closing(tokens, i+1)
+		} else if t.Kind == syntax.Word && next.Is("(") && b.returnsRows(t.Text) {
+			return true
+		}
+	}
+	return false
+}
+
 // besideHelper returns the column for a name that is none of a table, if a helper has it: value is the number of
 // generate_series, as in SQLite. It refuses other such names, and returns nil if no helper is in sight.
 func (b *binder) besideHelper(n *syntax.Name) (*relation, *column) {
@@ -29,16 +44,21 @@ func (b *binder) besideHelper(n *syntax.Name) (*relation, *column) {
 		return nil, nil
 	}
 
-	sawHelper := false
+	mayHave := func(r *relation) bool {
+		return (n.Qualifier == "" || strings.EqualFold(r.name, n.Qualifier)) && (r.columns == nil || isRowID && r.table != nil)
+	}
+
+	sawHelper, sawOther := false, false
 	for s := b.scope; s != nil; s = s.outer {
-		if r := b.seriesIn(s, n); r != nil {
+		sawOther = sawOther || slices.ContainsFunc(s.relations, mayHave)
+		if r := b.seriesIn(s, n, sawOther); r != nil {
 			b.correlate(s)
+			s.listsValue = s.listsValue || s.inSelectList
 			return r, &column{value: value{Type: r.columns[0].Type, name: n.Name}, sql: r.columns[0].sql}
 		}
 
 		sawHelper = sawHelper || s.hasHelper() && n.Qualifier == ""
-		mayHave := func(r *relation) bool { return r.columns == nil || isRowID && r.table != nil }
-		if !sawHelper && n.Qualifier == "" && slices.ContainsFunc(s.relations, mayHave) {
+		if sawOther && !sawHelper {
 			return nil, nil
 		}
 	}
@@ -50,13 +70,14 @@ func (b *binder) besideHelper(n *syntax.Name) (*relation, *column) {
 	return nil, nil
 }
 
-// seriesIn returns the generate_series of a query whose value a name means, or nil.
-func (b *binder) seriesIn(s *scope, n *syntax.Name) (found *relation) {
+// seriesIn returns the generate_series of a query whose value a name means, or nil. hasRival says that a table
+// with unknown columns, such as SQLite's json_each, may have the name too.
+func (b *binder) seriesIn(s *scope, n *syntax.Name, hasRival bool) (found *relation) {
 	for _, r := range s.relations {
 		if !r.isSeries || !strings.EqualFold(n.Name, "value") || n.Qualifier != "" && !strings.EqualFold(r.name, n.Qualifier) {
 			continue
 		}
-		if found != nil {
+		if found != nil || hasRival {
 			b.check(n, pgsql.Errorf("42702", "ambiguous column name: %s", n.Name))
 		}
 		found = r
