@@ -219,6 +219,7 @@ func (p *people) checkWarnings() {
 	for _, dialect := range []string{"mail", "mail.postgresql"} {
 		for sql, want := range map[string]bool{
 			"SELECT count(*) FROM my_email WHERE mailbox = 'Work'":                            true,
+			"SELECT uid FROM my_email WHERE mailbox = 'INBOX'":                                false,
 			"SELECT e.mailbox, count(*) FROM email e GROUP BY 1":                              true,
 			"SELECT mailbox FROM my_email WHERE NOT seen":                                     false,
 			"SELECT count(*) FROM message m JOIN email e USING (id) WHERE m.mailbox = 'Work'": false,

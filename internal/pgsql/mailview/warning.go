@@ -7,6 +7,9 @@ import (
 	"trivet/pgsql/syntax"
 )
 
+// Inbox is the mailbox by which a query may filter without a [Warning]: only a copy in Sent comes before it.
+const Inbox = "INBOX"
+
 var (
 	oneRowForEach = syntax.NewKeywords("my_email email")
 	perMailbox    = syntax.NewKeywords("message recipient header attachment body search spam_reason")
@@ -25,7 +28,7 @@ func Warning(tokens []syntax.Token) string {
 	inCondition, readsCopies := false, inQueriesOfCopies(tokens)
 	for i, t := range tokens {
 		inCondition = t.Is("WHERE") || t.Is("ON") || inCondition && !t.Is("SELECT") && !t.Is("ORDER") && !t.Is("JOIN")
-		if !isColumnMailbox(tokens, i, others, readsCopies[i]) || at(tokens, i+1).Is("=") && at(tokens, i+2).Text == "'INBOX'" {
+		if !isColumnMailbox(tokens, i, others, readsCopies[i]) || at(tokens, i+1).Is("=") && at(tokens, i+2).Text == "'"+Inbox+"'" {
 			continue
 		}
 
