@@ -127,8 +127,7 @@ GROUP BY from_address HAVING count(*) FILTER (WHERE NOT seen) > 0 ORDER BY unrea
 FROM (SELECT mailbox_id, uid, received FROM {my_email}
   WHERE mailbox = 'INBOX' AND received >= {then} ORDER BY received DESC {fence}) n
 CROSS JOIN email m WHERE m.mailbox_id = n.mailbox_id AND m.uid = n.uid AND NOT m.automatic AND NOT m.answered
-AND CASE WHEN m.from_address = m.account THEN false
-  WHEN m.from_address IN (SELECT from_address FROM {my_email} WHERE direction = 'out' AND received >= {then}) THEN NOT EXISTS (
+AND CASE WHEN m.from_address IN (SELECT from_address FROM {my_email} WHERE direction = 'out' AND received >= {then}) THEN NOT EXISTS (
     SELECT 1 FROM email o WHERE o.account = m.account AND o.thread = m.thread AND o.message_id = m.message_id AND o.direction = 'out')
   ELSE true END
 ORDER BY n.received DESC {limit}`},

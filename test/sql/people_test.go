@@ -165,6 +165,10 @@ func (p *people) work() {
 	}
 	p.reply(p.receive(teamGroup, false)[0], teamGroup, "discard")
 
+	form := letter{subject: p.newSubject(), from: "ann@" + domain} // a site elsewhere writes in her name
+	p.MustReceive(form.from, form.from, form.subject, "")
+	p.deliver(form, form.from)
+
 	for _, to := range []string{sharedAlias, teamGroup, staffList} {
 		who := p.oneOf(colleagues...)
 		p.write(who, who+p.oneOf("", ".desk")+"@"+domain, "to", to)

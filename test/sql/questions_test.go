@@ -93,7 +93,7 @@ func truthsOfMail(own, shared letters) map[string]truth {
 	}
 
 	return map[string]truth{
-		"writers": {"address messages", own.came(365).where(func(l *letter) bool { return !l.in("Junk") && !l.isOwn }).countBy(senderOf)},
+		"writers": {"address messages", own.came(365).where(func(l *letter) bool { return !l.in("Junk") && !l.isOwn && l.from != l.owner+"@"+domain }).countBy(senderOf)},
 		"unread":  {"from_address unread", own.came(90).where(func(l *letter) bool { return !l.seen }).countBy(senderOf)},
 		"lists":   {"list messages", own.came(90).countBy(func(l *letter) string { return l.list })},
 		"months":  {"month messages", own.came(9999).countBy(timeAs("2006-01"))},
