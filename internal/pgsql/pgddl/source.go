@@ -7,6 +7,7 @@ import (
 
 	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/routine"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
@@ -76,6 +77,10 @@ func (m *migration) requireKnownToAll(b bound) {
 		refuse("a function in this definition while a node runs an earlier release", "upgrade all nodes")
 	}
 	for i, t := range b.tree.Tokens[1:] {
+		if name := b.tree.Tokens[i].Folded(); t.Is("(") && pgfunc.Level(name) > correction.Level &&
+			!m.HasLevel(pgfunc.Level(name)) && routine.OnPath(m.schema(), name) == nil { // each node binds the source
+			refuse(name+"() in a definition while a node runs an earlier release", "upgrade all nodes")
+		}
 		if castsToLaterType(b.tree.Tokens[i], t) && routine.Builtin(m.schema(), t.Folded()).Known() {
 			m.requireTypesLevel("a cast to " + t.Text + " in a definition")
 		}
