@@ -220,3 +220,31 @@ func TestKeeperHearsOfALostMessage(t *testing.T) {
 	f.has(f.Arrives("bob@"+domain, "once a day"), "has reached a mailbox here", "bob@far.example (552 5.2.2)")
 	f.has(f.inbox("bob"), "!Returned")
 }
+
+func TestOneNoticeCoversRedirectsThatAGroupRefuses(t *testing.T) {
+	t.Parallel()
+	f := newAgency(t)
+	ahead := f.WithClock()
+	f.run("group add hr@ bob@ --senders members")
+	f.forwardAndDelete("ann", "hr@"+domain)
+
+	f.doubtfulLetter("pills0", "Hello.", "ann")
+	f.has(f.Arrives("ann@"+domain, "Subject: Not passed on: 1"), "ann@"+domain+" -> hr@"+domain+" (550 5.7.2): 1", "!pills")
+	for _, subject := range []string{"pills1", "pills2"} {
+		f.offer(250, "sam@far.example", spamLetter("sam@far.example", subject, "", "Hello."), "ann")
+		f.awaitFolder("ann", subject, "INBOX")
+	}
+	f.Drained()
+	if got := f.InboxOf("ann@" + domain); len(got) != 4 {
+		t.Errorf("the inbox has %q, want three letters and one notice", got)
+	}
+
+	ahead("25h")
+	f.has(f.Arrives("ann@"+domain, "Subject: Not passed on: 2"), "hr@"+domain+" (550 5.7.2): 2", "!pills")
+	f.has(f.inbox("admin")+f.inbox("bob"), "!pills", "!once a day")
+	f.wantSent("sam@far.example", "pills", 0)
+
+	f.MustSubmit("admin@"+domain, "ann@"+domain, "of a colleague", "")
+	f.Arrives("ann@"+domain, "Subject: Not forwarded to hr@"+domain, "of a colleague")
+	f.Verify()
+}

@@ -2,9 +2,10 @@ package fetch
 
 import (
 	"context"
-	"strings"
+	"slices"
 	"testing"
 
+	"trivet/internal/mail/keeper"
 	"trivet/internal/mail/submit"
 	"trivet/rule"
 	"trivet/spf/dmarc"
@@ -31,7 +32,7 @@ func TestGroupJudgesTheAuthor(t *testing.T) {
 				If:   rule.Condition{Test: rule.Contains, Headers: []string{sourceField}, Value: "ann at"},
 				Then: []rule.Action{{Do: rule.Forward, Value: team}}}}))
 			submitter := submit.New(submit.Config{Hostname: "mx.example.org",
-				Store: f.Store, Scripts: f.Store.Scripts(), Preferences: f.Store,
+				Store: f.Store, Directory: f.Store, Scripts: f.Store.Scripts(), Preferences: f.Store,
 				Logger: f.service.cfg.Log, Clock: f.Clock.Now,
 				Limits: submit.Limits{Hourly: storage.SubmissionLimit{Messages: 1, Recipients: 1}}})
 			f.service.cfg.Prepare = func(ctx context.Context, m submit.Fetched) ([]storage.Delivery, error) {
@@ -47,11 +48,24 @@ func TestGroupJudgesTheAuthor(t *testing.T) {
 			if c.accepted {
 				f.after(0, "a a", "")
 			} else {
-				f.append(f.Clock.Now(), text) // notices do not count towards the hourly limit
-				f.after(0, strings.TrimSpace(strings.Repeat(" a Not forwarded to "+team, 2)), "")
+				f.append(f.Clock.Now(), text) // refusals do not count towards the hourly limit
+				f.after(0, "a a", "")
 			}
-			if sent := len(f.Queued(storage.QueueFilter{})) > 0; sent != c.accepted {
-				t.Errorf("sent to the group: %v", sent)
+
+			// The queue collects the refusals for one notice.
+			var got []string
+			for _, r := range f.Queued(storage.QueueFilter{}) {
+				got = append(got, r.Address+" "+keeper.StatusOf(r.Reply))
+				if reported := r.Notice&storage.NoticeFailed != 0; reported == c.accepted {
+					t.Errorf("a report about %s is due: %v, want %v", r.Address, reported, !c.accepted)
+				}
+			}
+			want := []string{team + " 550 5.7.2", team + " 550 5.7.2"}
+			if c.accepted {
+				want = []string{member + " "}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("the queue has %q, want %q", got, want)
 			}
 		})
 	}

@@ -87,7 +87,7 @@ func (t *Transaction) redirectFetched(
 	err := t.filter(ctx, router)
 
 	for _, c := range m.copies {
-		if c.notice == nil && c.edit == "" && len(c.redirectors) > 0 && !strings.HasSuffix(c.key, leavingSuffix) {
+		if c.notice == nil && c.refusal == nil && c.edit == "" && len(c.redirectors) > 0 && !strings.HasSuffix(c.key, leavingSuffix) {
 			sent++
 		}
 	}

@@ -11,13 +11,19 @@ import (
 	"trivet/storage/message"
 )
 
-// refusalNotice tells the owner of a rule that a group has refused the redirected message.
+// refusalNotice tells the owner of a rule that a group has refused the redirected message. The queue
+// collects that for the owner's next notice. It cannot for a user's message, or beside older nodes.
 func (r *router) refusalNotice(
 	ctx context.Context, owner storage.Account, group string, refusal *Error,
 ) (messageCopy, error) {
+	key := "not forwarded " + owner.Address + " " + group
+	if r.user.ID == 0 && r.service.collectsNotes() {
+		c := messageCopy{key: key, by: owner.Address, sender: r.from, external: queueEntries([]string{group}, storage.NotifyNever)}
+		return c.refused(refusal), nil
+	}
+
 	t := r.texts(ctx, owner)
-	return r.notice(owner, "not forwarded "+owner.Address+" "+group, t("forward.subject", group),
-		t("forward.text", group, r.message.describe(), refusal.Text))
+	return r.notice(owner, key, t("forward.subject", group), t("forward.text", group, r.message.describe(), refusal.Text))
 }
 
 // failureNotice returns the notice that a script has failed, unless its owner has had one today.

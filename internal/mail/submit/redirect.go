@@ -102,7 +102,7 @@ func (f *filterRun) addRedirect(
 		if slices.ContainsFunc(m.copies, func(other messageCopy) bool { return other.key == c.key }) {
 			continue // a group gets one copy, however many filters lead to it
 		}
-		if !byScript && hops > 0 && c.notice == nil { // colleagues' rules may forward to each other
+		if !byScript && hops > 0 && c.notice == nil && c.refusal == nil { // colleagues' rules may forward to each other
 			if c = m.withoutServed(c); c.isEmpty() {
 				continue
 			}
@@ -126,7 +126,7 @@ func (f *filterRun) addRedirect(
 		}
 
 		m.copies = append(m.copies, c)
-		sent = sent || c.notice == nil && len(c.accounts)+len(c.external) > 0
+		sent = sent || c.notice == nil && c.isTaken()
 	}
 
 	if state.redirects == nil {

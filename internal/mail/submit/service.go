@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/internal/mail/envelope"
+	"trivet/internal/mail/keeper"
 	"trivet/internal/mail/notice"
 	"trivet/internal/mail/route"
 	"trivet/internal/mail/sendas"
@@ -134,6 +135,11 @@ func (s *Service) Ready(ctx context.Context) error {
 // hasKeepers reports whether all nodes have [route.KeeperLevel].
 func (s *Service) hasKeepers() bool {
 	return s.cfg.Directory != nil && s.cfg.Directory.Level() >= route.KeeperLevel
+}
+
+// collectsNotes reports whether all nodes have [keeper.Level].
+func (s *Service) collectsNotes() bool {
+	return s.cfg.Directory != nil && s.cfg.Directory.Level() >= keeper.Level
 }
 
 // sendAs returns the rule for the addresses that a user may send as.
