@@ -47,10 +47,13 @@ func (w *worker) localTarget(r storage.QueueRecipient) (kind submit.Kind, to sto
 	}
 
 	to, err = w.q.cfg.Store.Resolve(w.ctx, r.Address)
-	if accounts := waitingFor(r, to); accounts != nil {
+	isSecret := m.Account == 0 && m.Return == storage.ReturnHeaders
+	switch accounts := waitingFor(r, to); {
+	case accounts != nil && isSecret:
+		return submit.LinkWaited, storage.Recipient{Accounts: accounts}, err
+	case accounts != nil:
 		return submit.Waited, storage.Recipient{Accounts: accounts}, err
-	}
-	if m.Account == 0 && m.Return == storage.ReturnHeaders { // its text is secret
+	case isSecret:
 		return submit.LoginLink, to, err
 	}
 	return submit.Rerouted, to, err

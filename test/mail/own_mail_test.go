@@ -195,3 +195,32 @@ func TestWaitingMailTakesANewForward(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitingLoginLinkStaysOutOfTrash(t *testing.T) {
+	t.Parallel()
+	f := newAgency(t)
+	ahead := f.WithClock()
+	f.forwardAndDelete("ann", "ann@far.example")
+	f.script("bob", `require "fileinto"; redirect "bob@far.example"; fileinto "Trash";`)
+
+	// The first decision of the filters is saved for 30 days. After that they run again.
+	for i, delay := range []string{"1h", "745h"} {
+		for _, user := range []string{"ann", "bob"} {
+			f.run("account quota " + user + "@ --size 100")
+			f.run("account invite admin@ --to " + user + "@")
+			f.office().Until("queue list --to "+user+"@"+domain, "the mailbox is full")
+		}
+
+		ahead(delay)
+		f.run("account quota ann@ --size 1MiB")
+		f.run("account quota bob@ --size 1MiB")
+		f.Drained()
+
+		for _, user := range []string{"ann", "bob"} {
+			if got := strings.Count(f.inbox(user), "/invitation?token"); got != i+1 {
+				t.Errorf("after %s, the inbox of %s has %d links, want %d", delay, user, got, i+1)
+			}
+			f.wantSent(user+"@far.example", "/invitation?token", 0)
+		}
+	}
+}

@@ -17,6 +17,7 @@ const (
 	Kept         // a message that could be neither passed on nor returned
 	KeptWaited   // such a message that has waited for room
 	Waited       // a copy that has waited for a full mailbox
+	LinkWaited   // such a copy of a login link
 	Rerouted     // a queued message whose address now leads elsewhere
 )
 
@@ -43,6 +44,7 @@ var treatments = [...]treatment{
 	Kept:             {noFilters, toMembers, toNobody, toNobody, beyondQuota},
 	KeptWaited:       {noFilters, toMembers, toNobody, toNobody, beyondQuota | ifRoom},
 	Waited:           {earlierFiling, toMembers, toNobody, toPostmaster, ifRoom},
+	LinkWaited:       {onlyFiling, toMembers, toNobody, toPostmaster, ifRoom},
 	Rerouted:         {allFilters, asPost, toSender, toPostmaster, ifRoom},
 }
 
