@@ -112,6 +112,25 @@ func TestReasonsAreBounded(t *testing.T) {
 	}
 }
 
+func TestStatusOfJunkForAnAccountWithAForward(t *testing.T) {
+	ann := Recipient{Account: 7, Address: "ann@example.org"}
+	for _, c := range []struct {
+		personal  float64
+		forwarder string
+		want      string
+	}{
+		{0.5, ann.Address, "Yes, score=2.5"},
+		{0.1, ann.Address, "No, score=2.0"}, // it leaves, and a bounce would show the account's reasons
+		{0.5, "sales@example.org", "No, score=2.0"},
+	} {
+		f := Filter{Checks: []Check{says("shared", 2)}, Personal: []Personal{says("mine", c.personal)}}
+		verdicts := f.Judge(t.Context(), &Message{Recipients: []Recipient{ann, {Address: c.forwarder}}})
+		if got := Status(verdicts); !strings.HasPrefix(got, FieldStatus+": "+c.want) {
+			t.Errorf("with %v personal points and a forward of %s: got %q, want %q", c.personal, c.forwarder, got, c.want)
+		}
+	}
+}
+
 func TestSharedStatusOmitsPersonalPoints(t *testing.T) {
 	f := Filter{Checks: []Check{says("shared", 1)}, Personal: []Personal{says("mine", 2)}, Content: contentOf{Shared: 0.5, Personal: 4, Floor: math.Inf(-1), Text: "learned"}}
 	one := f.Judge(t.Context(), &Message{Recipients: []Recipient{bob}})

@@ -143,14 +143,14 @@ const FieldStatus = "X-Spam-Status"
 
 // Status returns the X-Spam-Status field for a message with these verdicts. The message is stored
 // once, so with several recipients the field omits the points of accounts' own models and of
-// [Personal] checks.
+// [Personal] checks. For junk, an account's forward is no second recipient.
 func Status(verdicts []Verdict) string {
 	if len(verdicts) == 0 {
 		return ""
 	}
 
 	v := verdicts[0]
-	if len(verdicts) > 1 {
+	if len(verdicts) > 1 && !isForwardedJunk(verdicts) {
 		// A recipient whose filter is off has fewer reasons.
 		v = slices.MaxFunc(verdicts, func(a, b Verdict) int { return len(a.shared) - len(b.shared) })
 		v = Verdict{Points: v.common, Reasons: v.shared, Probability: Probability(v.common), Threshold: DefaultPolicy().Junk}
@@ -181,6 +181,14 @@ func Status(verdicts []Verdict) string {
 
 	b.WriteString("\r\n")
 	return b.String()
+}
+
+// isForwardedJunk reports whether the verdicts are only those for an account and its forward, and the account
+// does not accept the message.
+func isForwardedJunk(verdicts []Verdict) bool {
+	own := verdicts[0]
+	return len(verdicts) == 2 && own.Recipient.Account != 0 && max(own.Action, own.Monitored) != Accept &&
+		verdicts[1].Recipient == Recipient{Address: own.Recipient.Address}
 }
 
 // clean sanitises and truncates a reason for storage.
