@@ -25,5 +25,6 @@ func (n *Node) accountsFeature() feature.Part {
 		locked, err := n.access.Lock(ctx, control.Named{Name: address})
 		return locked.Held, locked.Scheduled, err
 	}
-	return accountpart.Accounts{Replica: n.Replica, Mail: n.mail, Calendars: n.calendars.Service, Lock: lock}.Feature()
+	return accountpart.Accounts{Replica: n.Replica, Mail: n.mail, Calendars: n.calendars.Service, Lock: lock,
+		Forms: n.directory.FormsFor}.Feature()
 }

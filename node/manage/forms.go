@@ -3,12 +3,24 @@ package manage
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"trivet/hosting/rules"
+	"trivet/internal/feature"
+	"trivet/internal/mail/route"
+	"trivet/storage"
 )
 
 // liveForm is a form that a site serves, with the address that gets its mail.
-type liveForm struct{ name, mail string }
+type liveForm struct {
+	path, site, environment string
+	mail                    string
+	to                      storage.Recipient
+}
+
+func (f liveForm) String() string {
+	return fmt.Sprintf("the form %s of the site %s (%s)", f.path, f.site, f.environment)
+}
 
 // workingForms returns the forms whose mail has a recipient.
 func (d *Directory) workingForms(ctx context.Context) (all []liveForm, _ error) {
@@ -30,9 +42,26 @@ func (d *Directory) workingForms(ctx context.Context) (all []liveForm, _ error) 
 			}
 			for _, f := range config.Forms {
 				if to, err := d.Store.Resolve(ctx, f.Mail); err == nil && to.Known() {
-					all = append(all, liveForm{fmt.Sprintf("the form %s of the site %s (%s)", f.Path, site.Name, env.Name), f.Mail})
+					all = append(all, liveForm{f.Path, site.Name, env.Name, f.Mail, to})
 				}
 			}
+		}
+	}
+	return all, nil
+}
+
+// FormsFor returns the forms whose mail reaches an account, even if that only forwards it. It is for Trivet's
+// own packages, and may change.
+func (d *Directory) FormsFor(ctx context.Context, account int64) (all []feature.Dependent, _ error) {
+	forms, err := d.workingForms(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, f := range forms {
+		if slices.ContainsFunc(f.to.Route, func(s route.Step) bool { return s.Account == account }) {
+			all = append(all, feature.Dependent{Kind: "form", Name: f.path, Detail: f.site + ", " + f.environment,
+				Fate: feature.Stays, Scope: feature.WholeSystem})
 		}
 	}
 	return all, nil
@@ -42,7 +71,7 @@ func (d *Directory) workingForms(ctx context.Context) (all []liveForm, _ error) 
 func (d *Directory) strandedForms(ctx context.Context, forms []liveForm) (lost []string) {
 	for _, f := range forms {
 		if to, err := d.Store.Resolve(ctx, f.mail); err == nil && !to.Known() {
-			lost = append(lost, "the recipient of "+f.name+"; the postmaster now gets its mail")
+			lost = append(lost, "the recipient of "+f.String()+"; the postmaster now gets its mail")
 		}
 	}
 	return lost

@@ -224,3 +224,13 @@ func TestWaitingLoginLinkStaysOutOfTrash(t *testing.T) {
 		}
 	}
 }
+
+func TestOffboardingNamesForms(t *testing.T) {
+	t.Parallel()
+	f := newAgency(t, "cat")
+	f.deployForms("ann", "cat")
+
+	f.run("account offboard ann@ bob@", `"kind":"form","name":"/ann","detail":"club, production","fate":"stays"`, "!/cat")
+	f.has(string(f.Plain("account", "offboard", "cat@"+domain, "bob@"+domain, "--no-forward")),
+		`Mail from the form "/cat" (club, production): stays until the account is removed`)
+}

@@ -62,9 +62,10 @@ func (p Accounts) offboard(ctx context.Context, in OffboardRequest) (out Offboar
 	}
 
 	frozen, frozenErr := p.frozenMeetings(ctx, d.Successor)
-	idle, err := p.idleAddresses(ctx, d, before)
-	out.Effects = slices.Concat(out.Effects, frozen, ownAddresses(out.View), idle)
-	return out, cmp.Or(frozenErr, err)
+	idle, idleErr := p.idleAddresses(ctx, d, before)
+	forms, formsErr := p.Forms(ctx, d.Account.ID)
+	out.Effects = slices.Concat(out.Effects, frozen, ownAddresses(out.View), idle, forms)
+	return out, cmp.Or(frozenErr, idleErr, formsErr)
 }
 
 func (p Accounts) frozenMeetings(ctx context.Context, successor storage.Account) (all []feature.Dependent, _ error) {

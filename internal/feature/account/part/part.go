@@ -35,6 +35,8 @@ type Accounts struct {
 	// Lock locks an account out. It returns the numbers of queued recipients that are now held, and of
 	// scheduled messages that are stopped.
 	Lock func(ctx context.Context, address string) (held, scheduled int, _ error)
+	// Forms returns the sites' forms whose mail reaches an account.
+	Forms func(ctx context.Context, account int64) ([]feature.Dependent, error)
 }
 
 // Feature declares the care of accounts.
