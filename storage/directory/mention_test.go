@@ -129,6 +129,7 @@ func TestTablesWithNamesHaveMentions(t *testing.T) {
 		"account", "alias", // the holders themselves
 		"acl", "spam_policy", "sender_rule", "preference", "snippet", // deleted with the account
 		"sqlmail_arrival", "sqlmail_expected", // likewise, and valid only for that account
+		"keeper_note",                                   // likewise, and only the text of its next notice
 		"site_deployment", "site_release", "app_switch", // authors, which give no right
 	}
 	for _, table := range storagetest.NewFixture(t).Engine().Tables() {
