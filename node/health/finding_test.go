@@ -47,7 +47,8 @@ func TestFindingsAreInTheCatalogue(t *testing.T) {
 	}
 
 	var files []string
-	for _, folders := range []string{"../*", "../internal/*", "../../internal/feature/*/part", "../../internal/mail/sieve/part"} {
+	for _, folders := range []string{"../*", "../internal/*", "../../internal/feature/*/part", "../../internal/mail/sieve/part",
+		"../../internal/node/publicdns"} {
 		found, _ := filepath.Glob(folders + "/*.go")
 		files = append(files, found...)
 	}
