@@ -137,7 +137,7 @@ func TestSendLater(t *testing.T) {
 	h := newHouse(t)
 	h.has(h.submit(200, "/mail/compose", "do", "later:later", "to", "bob@example.org"), "Scheduled")
 	h.has(h.page("/mail/compose?draft="+messageName(h.boxes["Drafts"].ID, 1)), "Cancel sending")
-	due := timePresets(h.clock())[0].At
+	due := timePresets(h.clock().UTC())[0].At // the browser's zone
 	h.hasNot(h.later(time.Minute), "bob@")
 	h.has(h.later(5*time.Hour), "Date: "+due.Format(time.RFC1123Z))
 	h.has(h.submit(422, "/mail/compose", "do", "later", "text", "typed"), "in the future", "typed")
