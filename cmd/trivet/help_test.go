@@ -58,7 +58,7 @@ func TestEveryHelpHasExamples(t *testing.T) {
 	need.FullRun(t)
 	var visit func(*cobra.Command)
 	visit = func(cmd *cobra.Command) {
-		if cmd.Hidden {
+		if cmd.Hidden || cmd.Name() == "help" { // that one is the library's
 			return
 		}
 

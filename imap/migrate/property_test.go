@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"trivet/imap"
 	"trivet/internal/testkit/need"
@@ -176,6 +178,7 @@ func (a *account) export(format, dir string, only ...string) (Exported, error) {
 func (a *account) dump() (all []string) {
 	for name, messages := range a.mail() {
 		answers := a.do("EXAMINE "+quoteIMAP(name), "UID FETCH 1:* (INTERNALDATE BODY.PEEK[])")
+		answers = internalDate.ReplaceAllStringFunc(answers, inUTC) // a file's time has no zone
 		for _, m := range strings.Split(answers, "INTERNALDATE")[1:] {
 			all = append(all, name+m[:strings.Index(m, "\")\n")])
 		}
@@ -223,4 +226,15 @@ func TestExportRoundTrip(t *testing.T) {
 			}
 		}
 	})
+}
+
+var internalDate = regexp.MustCompile(`INTERNALDATE "[^"]*"`)
+
+func inUTC(item string) string {
+	const layout = `INTERNALDATE "_2-Jan-2006 15:04:05 -0700"`
+	at, err := time.Parse(layout, item)
+	if err != nil {
+		return item
+	}
+	return at.UTC().Format(layout)
 }
