@@ -22,6 +22,12 @@ func Main(m *testing.M) int {
 	// none is to be repeated by chance.
 	os.Setenv("PEBBLE_VA_NOSLEEP", "1")
 	os.Setenv("PEBBLE_WFE_NONCEREJECT", "0")
+
+	// The releases' transcripts are in UTC, and browsers and outside clients print local times. A test of
+	// another zone sets it for its own programs.
+	os.Setenv("TZ", "UTC")
+	time.Local = time.UTC
+
 	if Binary = os.Getenv("TRIVET_BINARY"); Binary != "" {
 		return m.Run()
 	}
