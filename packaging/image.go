@@ -15,7 +15,7 @@ import (
 // imageUser is the UID that runs in the container: the nonroot user of distroless images.
 const imageUser = 65532
 
-// imageName is what the image is called after loading, as in the Compose files.
+// imageName names the loaded image, as the Compose files do.
 const imageName = "localhost/trivet"
 
 var schema = specs.Versioned{SchemaVersion: 2}

@@ -26,13 +26,13 @@ const (
 	Unknown = "unknown"
 )
 
-// Arrival is what the trace of a message says about its recipients here.
+// Arrival describes the local recipients of a message, as its trace records them.
 type Arrival struct {
 	Written []string // the recipients, if any of them leads to other addresses
 	Copies  []Copy
 }
 
-// Copy is what an account has done with a message.
+// Copy records how an account has handled a message.
 type Copy struct {
 	Account int64
 	Address string

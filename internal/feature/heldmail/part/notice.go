@@ -15,7 +15,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// untold is what an account has not heard of: held copies and notes with some range of IDs.
+// untold holds the held copies and notes, in some range of IDs, that an account has not heard of.
 type untold struct {
 	keeper.Notice
 	first, last int64
