@@ -167,7 +167,7 @@ func TestForwardingByFilterToAGroup(t *testing.T) {
 		to      string
 		senders storage.GroupSenders
 		alice   int
-		notices int
+		refused int
 	}{
 		{"bob@example.org", storage.SendersAnyone, 1, 0},
 		{"bob@example.org team@example.org", storage.SendersAnyone, 2, 0},
@@ -180,12 +180,20 @@ func TestForwardingByFilterToAGroup(t *testing.T) {
 
 		member := inbox(t, f.store, "alice@example.org")
 		owner := inbox(t, f.store, bob.Address)
-		if len(member) != c.alice || len(owner) != i+1+c.notices {
-			t.Fatalf("%+v: the member has %d, the filter's owner %d", c, len(member), len(owner))
+		refused := f.queued(t) // for the owner's daily notice
+		if len(member) != c.alice || len(owner) != i+1 || len(refused) != c.refused {
+			t.Fatalf("%+v: the member has %d, the filter's owner %d, the queue %d", c, len(member), len(owner), len(refused))
 		}
 	}
 
-	notice := strings.ReplaceAll(inbox(t, f.store, bob.Address)[3], "=\r\n", "") // soft line breaks
+	// The refusal of a colleague's message is told at once.
+	f.session(t, send("alice@example.org", bob.Address, "From: alice@example.org\r\nSubject: invoice\r\n\r\nx"))
+	owner := inbox(t, f.store, bob.Address)
+	if len(owner) != 5 {
+		t.Fatalf("the filter's owner has %d messages, want four letters and a notice", len(owner))
+	}
+
+	notice := strings.ReplaceAll(owner[4], "=\r\n", "") // soft line breaks
 	for _, want := range []string{"Subject: Nicht an team@example.org weitergeleitet", "Subject: invoice",
 		"You may not send to this group"} {
 		if !strings.Contains(notice, want) {
