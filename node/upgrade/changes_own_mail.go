@@ -38,3 +38,15 @@ func (t *trial) forwardingRules(ctx context.Context) error {
 		"ask their owners to check them", append(names, accounts...))
 	return nil
 }
+
+// sendmail names the nodes on which programs have sent mail, as far as the traces go back.
+func (t *trial) sendmail(ctx context.Context) error {
+	if t.level >= ownMailLevel {
+		return nil
+	}
+
+	nodes, err := t.selecting("SELECT DISTINCT node FROM trail WHERE via GLOB 'sendmail*' ORDER BY 1")(ctx)
+	t.name("programs use sendmail on: %s; if it exits with 67 or 77, the recipients that were not refused will now "+
+		"have the message, so a script must not send it to them again", nodes)
+	return err
+}
