@@ -104,10 +104,7 @@ func (f *failure) outsiderIsServed(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if refusing := way.From(r.Address); len(refusing) > 0 { // a group, whose members have not got it that way
-		way = way.Until(func(s mailroute.Step) bool { return s.Address == r.Address })
-	}
-	return slices.ContainsFunc(f.arrival.Along(way), func(c keeper.Copy) bool { return !c.Disabled && !c.Junk && !c.Trash }), nil
+	return slices.ContainsFunc(f.arrival.Along(way.RefusedBy(r.Address)), func(c keeper.Copy) bool { return !c.Disabled && !c.Junk && !c.Trash }), nil
 }
 
 func (f *failure) senderIsOutside(ctx context.Context) (bool, error) {

@@ -78,6 +78,18 @@ func (r Route) Readers(address string) (readers []Step) {
 	return readers
 }
 
+// RefusedBy returns the route that is left if an address on it refuses the message. A group that is a member
+// of another group is not asked there, so its members stay.
+func (r Route) RefusedBy(address string) Route {
+	left := r.Until(func(s Step) bool { return s.Address == address })
+	for _, s := range left {
+		if s.Kind == Group && s.Address != address && left.From(s.Address).Until(Step.isAccount).Find(address).Address != "" {
+			return r
+		}
+	}
+	return left
+}
+
 // Find returns the step of an address, or the zero Step.
 func (r Route) Find(address string) Step {
 	if i := slices.IndexFunc(r, func(s Step) bool { return s.Address == address }); i >= 0 {
