@@ -3,11 +3,14 @@ package queue
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/bounce"
+	"trivet/internal/mail/envelope"
+	"trivet/internal/mail/keeper"
 	mailroute "trivet/internal/mail/route"
 	"trivet/storage"
 )
@@ -19,7 +22,7 @@ const delimiters = "+-=_~"
 // subaddress reaches the sender.
 func (q *Queue) returnPath(ctx context.Context, m storage.QueueMessage, r storage.QueueRecipient) (string, error) {
 	if isDoubtful(m, r) {
-		return q.keeperPath(ctx, m)
+		return q.keeperPath(ctx, m, r)
 	}
 	if !m.OwnReturnPath {
 		return m.Sender, nil
@@ -50,7 +53,7 @@ func isDoubtful(m storage.QueueMessage, r storage.QueueRecipient) bool {
 }
 
 // keeperPath returns the address by which a later bounce reaches the keeper of a message, or else the sender.
-func (q *Queue) keeperPath(ctx context.Context, m storage.QueueMessage) (string, error) {
+func (q *Queue) keeperPath(ctx context.Context, m storage.QueueMessage, r storage.QueueRecipient) (string, error) {
 	if m.Custody.For == "" { // a backup MX keeps the sender, whom the primary checks
 		if to, err := q.cfg.Store.Resolve(ctx, m.Custody.Target); to.Shared == "" && (err == nil || refusesReport(err)) {
 			return m.Sender, nil
@@ -62,7 +65,7 @@ func (q *Queue) keeperPath(ctx context.Context, m storage.QueueMessage) (string,
 		return m.Sender, err
 	}
 
-	local, err := q.cfg.KeeperAddress(ctx, keepers[0].ID)
+	local, err := q.keeperAddress(ctx, m, r, keepers[0].ID)
 	if err != nil {
 		return "", err
 	}
@@ -74,6 +77,26 @@ func (q *Queue) keeperPath(ctx context.Context, m storage.QueueMessage) (string,
 		path = local + "@" + q.cfg.Hostname
 	}
 	return path, err
+}
+
+// keeperAddress returns the local part of a keeper's return address. Colleagues on a server that shares the
+// domain may send automatic replies through it, as they could with a mailbox here.
+func (q *Queue) keeperAddress(ctx context.Context, m storage.QueueMessage, r storage.QueueRecipient, account int64) (string, error) {
+	if m.Custody.For != "" || r.Junk() || q.keeping.Level() < keeper.Level || !textutil.IsASCII(m.Sender) || strings.HasPrefix(m.Sender, `"`) {
+		return q.cfg.KeeperAddress(ctx, account)
+	}
+
+	about, err := q.reports.openOriginal(ctx, m)
+	if err != nil {
+		return "", err
+	}
+	defer about.body.Close()
+
+	local, err := q.cfg.Submitter.AnswerAddress(ctx, account, m.Sender, about.header())
+	if errors.Is(err, envelope.ErrNoKey) { // the default submitter has none
+		return q.cfg.KeeperAddress(ctx, account)
+	}
+	return local, err
 }
 
 // reportsAsUsual reports whether r's options for reports are only for this queue. The next server must not

@@ -1,6 +1,9 @@
 package mail
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 // letter sends a message that passes the filter, from a sender whom SPF and DMARC prove.
 func (f agency) letter(subject, body string, to ...string) {
@@ -81,6 +84,52 @@ func TestOutsiderHearsOnlyOfAnAddressThatFailed(t *testing.T) {
 	f.MustSubmit("bob@"+domain, "sales@"+domain, "internal", "")
 	f.Arrives("bob@"+domain, report+"sales@")
 	f.Verify()
+}
+
+func TestOutsiderHearsOfAGroupOnlyIfItsMembersLackTheLetter(t *testing.T) {
+	t.Parallel()
+	const report = "Final-Recipient: rfc822; "
+	f := newAgency(t)
+	f.run("group add hr@ ann@ --senders members")
+	f.run("group add all@ hr@ --senders anyone")
+	f.run("alias add both@ hr@ all@")
+
+	f.letter("order", "Hello.", "both")
+	f.Arrives("ann@"+domain, "Subject: order")
+	f.wantSent("sam@far.example", report, 0)
+
+	f.run("group add board@ ann@ lawyer@far.example --senders members")
+	f.letter("offer", "Hello.", "ann", "board")
+	f.wantSent("sam@far.example", report+"board@", 1)
+}
+
+func TestColleagueOnASharingServerAnswersADoubtfulSender(t *testing.T) {
+	t.Parallel()
+	const colleague, away = "dan@" + domain, "Auto-Submitted: auto-replied\r\n"
+	f := newAgency(t)
+	f.world.Record(`soft.example. TXT "v=spf1 ~all"`)
+	f.world.Record("soft.example. MX 10 mx.sink.example.")
+	f.run("route set " + domain + " mx.sink.example:" + f.world.Port + " --share --tls none")
+
+	f.doubtfulLetter("question", "Hello.", "dan")
+	returnPath := f.returnPathOf(colleague, "question")
+	for i, sender := range []string{"", colleague} {
+		reply := spamLetter(colleague, fmt.Sprint("away", i), away, "Until Monday.")
+		f.office().Must(sendFrom(f.Node, promptClient, sender, []byte(reply), returnPath))
+		f.wantSent("pat@plain.example", fmt.Sprint("Subject: away", i), 1)
+	}
+	f.has(f.inbox("admin"), "!away")
+
+	// A bounce still goes to the keeper.
+	f.returnHeader(colleague)
+	f.Arrives("admin@"+domain, "Subject: Returned")
+	f.wantSent("pat@plain.example", "Subject: Returned", 0)
+
+	// SPF denies this sender.
+	f.offer(250, "sue@soft.example", spamLetter("sue@soft.example", "forged", "", "Hello."), "dan")
+	reply := spamLetter(colleague, "away2", away, "Until Monday.")
+	f.office().Must(sendFrom(f.Node, promptClient, "", []byte(reply), f.returnPathOf(colleague, "forged")))
+	f.wantSent("sue@soft.example", "away", 0)
 }
 
 func TestForwardLeavesReplyToAlone(t *testing.T) {

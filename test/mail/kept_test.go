@@ -176,13 +176,28 @@ func TestDeletingJunkEndsItsHold(t *testing.T) {
 	f.Verify()
 }
 
+// firstSent waits for a message with some subject at the far server.
+func (f agency) firstSent(target, subject string) harness.SinkMessage {
+	f.T.Helper()
+	f.awaitSent(target, "Subject: "+subject)
+
+	all := f.far.Got()
+	return all[slices.IndexFunc(all, func(m harness.SinkMessage) bool {
+		return m.To[0] == target && strings.Contains(m.Data, "Subject: "+subject)
+	})]
+}
+
+func (f agency) returnPathOf(target, subject string) string {
+	f.T.Helper()
+	from := f.firstSent(target, subject).From
+	return from[strings.Index(from, "<")+1 : strings.Index(from, ">")]
+}
+
 // returnHeader answers a forwarded message as Postfix does if it fails later, and is too large to be returned.
 func (f agency) returnHeader(target string) {
 	f.T.Helper()
-	f.awaitSent(target, "Subject: ")
-	m := f.far.Got()[slices.IndexFunc(f.far.Got(), func(m harness.SinkMessage) bool { return m.To[0] == target })]
-	header, _, _ := strings.Cut(m.Data, "\r\n\r\n")
-	sender := m.From[strings.Index(m.From, "<")+1 : strings.Index(m.From, ">")]
+	header, _, _ := strings.Cut(f.firstSent(target, "").Data, "\r\n\r\n")
+	sender := f.returnPathOf(target, "")
 
 	report := strings.ReplaceAll(`From: MAILER-DAEMON@plain.example
 Subject: Returned

@@ -7,41 +7,54 @@ import (
 	"strings"
 )
 
-// keeperPrefix begins a keeper's return address: kept=hash=day=account, with the id in base 36.
+// keeperPrefix begins a keeper's return address: kept=hash=day=account, with the id in base 36. If automatic
+// replies may go to the message's sender, =domain=local follows.
 const keeperPrefix = "kept="
 
 // KeeperAddress returns the local part of an address whose bounces go to an account. It takes the place of
 // a sender who may be forged.
 func (s SRS) KeeperAddress(ctx context.Context, account int64) (string, error) {
+	return s.AnswerAddress(ctx, account, Path{})
+}
+
+// AnswerAddress is like KeeperAddress, but also names a sender for automatic replies, unless that is null.
+func (s SRS) AnswerAddress(ctx context.Context, account int64, sender Path) (string, error) {
 	key, err := s.key(ctx)
 	if err != nil {
 		return "", err
 	}
 
 	inner := srsDay(s.Now()) + "=" + strconv.FormatInt(account, 36)
+	if !sender.IsNull() {
+		inner += "=" + sender.Domain + "=" + sender.Local
+	}
 	return keeperPrefix + srsSum(key, keeperPrefix+inner) + "=" + inner, nil
 }
 
-// Keeper returns the account of a [SRS.KeeperAddress]. It fails like [SRS.Restore].
-func (s SRS) Keeper(ctx context.Context, local string) (int64, error) {
-	rest, found := strings.CutPrefix(strings.ToLower(local), keeperPrefix)
-	if !found {
-		return 0, ErrNotRewritten
+// Keeper returns the account and the sender of a [SRS.AnswerAddress]. It fails like [SRS.Restore].
+func (s SRS) Keeper(ctx context.Context, local string) (account int64, sender Path, _ error) {
+	if len(local) < len(keeperPrefix) || !strings.EqualFold(local[:len(keeperPrefix)], keeperPrefix) {
+		return 0, Path{}, ErrNotRewritten
 	}
 
 	key, err := s.key(ctx)
 	if err != nil {
-		return 0, err
+		return 0, Path{}, err
 	}
 
-	hash, inner, _ := strings.Cut(rest, "=")
-	issued, id, _ := strings.Cut(inner, "=")
-	account, err := strconv.ParseInt(id, 36, 64)
+	hash, inner, _ := strings.Cut(local[len(keeperPrefix):], "=")
+	issued, rest, _ := strings.Cut(inner, "=")
+	id, rest, _ := strings.Cut(rest, "=")
+	account, err = strconv.ParseInt(id, 36, 64)
 	switch {
-	case err != nil || !hmac.Equal([]byte(hash), []byte(srsSum(key, keeperPrefix+inner))):
-		return 0, ErrNotRewritten
+	case err != nil || !hmac.Equal([]byte(strings.ToLower(hash)), []byte(srsSum(key, keeperPrefix+inner))):
+		return 0, Path{}, ErrNotRewritten
 	case !srsFresh(issued, s.Now()):
-		return 0, ErrExpired
+		return 0, Path{}, ErrExpired
 	}
-	return account, nil
+
+	if domain, local, found := strings.Cut(rest, "="); found {
+		sender, _ = ParseAddress(quoteLocal(local) + "@" + domain)
+	}
+	return account, sender, nil
 }

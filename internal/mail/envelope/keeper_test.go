@@ -16,13 +16,24 @@ func TestKeeperAddress(t *testing.T) {
 	}
 
 	check := func(local string, want int64, wantErr error) {
-		if got, err := s.Keeper(t.Context(), local); got != want || err != wantErr {
-			t.Errorf("%s: got %d, %v; want %d, %v", local, got, err, want, wantErr)
+		if got, sender, err := s.Keeper(t.Context(), local); got != want || !sender.IsNull() || err != wantErr {
+			t.Errorf("%s: got %d, %q, %v; want %d, no sender, %v", local, got, sender, err, want, wantErr)
 		}
 	}
 	check(strings.ToUpper(local), 4711, nil)
 	check(local+"0", 0, ErrNotRewritten)
 	check("kept=", 0, ErrNotRewritten)
+
+	pat := Path{Local: "Pat=x", Domain: "far.example"}
+	answer, err := s.AnswerAddress(t.Context(), 4711, pat)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, sender, err := s.Keeper(t.Context(), answer); got != 4711 || sender != pat || err != nil {
+		t.Errorf("%s: got %d, %q, %v; want 4711 and %q", answer, got, sender, err, pat)
+	}
+	check(local+"=far.example=pat", 0, ErrNotRewritten)
+	check(strings.Replace(answer, "Pat", "Sam", 1), 0, ErrNotRewritten)
 
 	now = now.Add((srsDays + 1) * day)
 	check(local, 0, ErrExpired)

@@ -21,6 +21,8 @@ type Recipient struct {
 	toPrimary    bool   // this server is a backup MX, and passes the message to the primary
 	toShared     bool   // the message goes to the server that shares the domain
 	isReturnPath bool   // Path is an envelope sender that this server has made
+
+	answered envelope.Path // gets the automatic replies to that return path; null: nobody
 }
 
 // ParseNotify parses NEVER, or a list of SUCCESS, FAILURE and DELAY.

@@ -19,13 +19,14 @@ import (
 )
 
 // acceptReturnPath resolves r if this server has made it as the envelope sender of a message that it passed
-// on. Such an address takes only bounces: for the original sender (SRS), or for a keeper.
+// on. Such an address takes only bounces: for the original sender (SRS), or for a keeper. One that
+// [Service.AnswerAddress] has made takes automatic replies too.
 func (t *Transaction) acceptReturnPath(ctx context.Context, r *Recipient) error {
-	to, err := t.service.resolveReturnPath(ctx, r.Path)
+	to, answered, err := t.service.resolveReturnPath(ctx, r.Path)
 	switch {
 	case errors.Is(err, envelope.ErrNotRewritten), errors.Is(err, envelope.ErrNoKey):
 		return nil
-	case errors.Is(err, envelope.ErrExpired), err == nil && (!to.Known() || !t.sender.Path.IsNull()):
+	case errors.Is(err, envelope.ErrExpired), err == nil && (!to.Known() || !t.sender.Path.IsNull() && answered.IsNull()):
 		return errNoUser
 	case err != nil:
 		return Temporary(err)
@@ -33,32 +34,42 @@ func (t *Transaction) acceptReturnPath(ctx context.Context, r *Recipient) error 
 
 	r.Target = to
 	r.isReturnPath = true
+	r.answered = answered
 	return nil
 }
 
-func (s *Service) resolveReturnPath(ctx context.Context, p envelope.Path) (to storage.Recipient, _ error) {
+// AnswerAddress returns the local part of a keeper's return address for a message that another server has
+// delivered here. Unless the sender is denied by SPF or DMARC, automatic replies to that address go to the sender.
+func (s *Service) AnswerAddress(ctx context.Context, keeper int64, sender string, header []byte) (string, error) {
+	if recordedStanding(pathOf(sender), header) != doubtfulSender {
+		return s.srs.KeeperAddress(ctx, keeper)
+	}
+	return s.srs.AnswerAddress(ctx, keeper, pathOf(sender))
+}
+
+func (s *Service) resolveReturnPath(ctx context.Context, p envelope.Path) (to storage.Recipient, answered envelope.Path, _ error) {
 	to.Local = true
-	if keeper, err := s.srs.Keeper(ctx, p.Local); err == nil {
+	if keeper, answered, err := s.srs.Keeper(ctx, p.Local); err == nil {
 		account, err := s.cfg.Store.Account(ctx, keeper)
 		if err != nil && storage.KindOf(err) == storage.KindNotFound {
-			return to, nil
+			return to, answered, nil
 		}
 		to.Accounts = []storage.Account{account}
-		return to, err
+		return to, answered, err
 	} else if !errors.Is(err, envelope.ErrNotRewritten) {
-		return to, err
+		return to, answered, err
 	}
 
 	original, err := s.srs.Restore(ctx, p.Local)
 	if err != nil {
-		return to, err
+		return to, answered, err
 	}
 
 	// An error must not refuse the bounce permanently.
 	if domain, err := s.cfg.Store.Resolve(ctx, "postmaster@"+p.Domain); err != nil || domain.Local || domain.Shared != "" {
 		to.Remote = []string{original.String()}
 	}
-	return to, nil
+	return to, answered, nil
 }
 
 // lateFailure turns a bounce to a return path into a failed copy, which the queue treats as if the next
@@ -94,6 +105,18 @@ func (r *router) lateFailure(ctx context.Context, to *Recipient) ([]messageCopy,
 		to.Target = storage.Recipient{Local: true}
 	}
 	return []messageCopy{c}, nil
+}
+
+// passAnswerOn makes an automatic reply to a keeper's return address go to the sender that this names.
+// Reports are automatic too, but stay with the keeper, as does what lateFailure has taken.
+func (r *router) passAnswerOn(to *Recipient) {
+	if to.answered.IsNull() || len(to.Target.Accounts) == 0 {
+		return
+	}
+
+	if m := r.message; summarize(m.header).autoSubmitted && m.structure.Root.Subtype != "report" {
+		to.Target = storage.Recipient{Local: true, Remote: []string{to.answered.String()}}
+	}
 }
 
 // takeForKeeper returns the copy of other mail for a keeper's return address. No filter runs, because one

@@ -193,6 +193,7 @@ func (t *Transaction) copies(ctx context.Context, m *Message) ([]messageCopy, er
 func (r *router) failures(ctx context.Context, to *Recipient) ([]messageCopy, error) {
 	if to.isReturnPath {
 		copies, err := r.lateFailure(ctx, to)
+		r.passAnswerOn(to)
 		return append(copies, to.takeForKeeper()), err
 	}
 

@@ -31,12 +31,12 @@ func standingOf(sender envelope.Path, bySPF spf.Result, author dmarc.Verdict) st
 }
 
 // recordedStanding returns the standing of the sender of a message that was delivered here.
-func recordedStanding(header []byte) standing {
+func recordedStanding(sender envelope.Path, header []byte) standing {
 	m := recorded.Read(header)
 	if !m.IP.IsValid() && m.SPF == "" && m.DMARC == "" { // a user has sent it
 		return provenSender
 	}
-	return standingOf(returnPath(header), spf.Result(m.SPF),
+	return standingOf(sender, spf.Result(m.SPF),
 		dmarc.Verdict{Result: dmarc.Result(m.DMARC), Organization: m.Organization})
 }
 
@@ -44,7 +44,7 @@ func recordedStanding(header []byte) standing {
 func (t *Transaction) standing(m *Message) standing {
 	switch {
 	case m.delivered != nil:
-		return recordedStanding(m.delivered)
+		return recordedStanding(returnPath(m.delivered), m.delivered)
 	case t.submitted():
 		return provenSender
 	}
