@@ -16,11 +16,19 @@ func TestMachineWithDocker(t *testing.T) {
 	need.Long(t, "make machine-docker")
 
 	withGuest(t, 2048, []string{testedCommit()}, func(g *guest) {
+		g.t.Cleanup(g.logContainers)
 		g.loadImage()
 		g.runOneContainer()
 		g.expect("podman load -qi trivet-*.oci.tar", "Loaded image: localhost/trivet:latest")
 		g.runThreeContainers()
 	})
+}
+
+func (g *guest) logContainers() {
+	if g.t.Failed() {
+		logs, _ := g.try(`for name in $(docker ps -a --format '{{.Names}}'); do echo "== $name"; docker logs -n 40 $name; done`)
+		g.t.Log(logs)
+	}
 }
 
 func (g *guest) runOneContainer() {
