@@ -26,6 +26,9 @@ type statement struct {
 // storesRandomValues lists the scripts whose tables differ in each run. Their statements' answers do not.
 var storesRandomValues = []string{"defaults.txt", "passwords.txt", "reports.sql"}
 
+// randomTables lists the only such tables and views of other scripts.
+var randomTables = map[string][]string{"draws.txt": {"picked"}, "nestings.txt": {"voucher"}, "plans.txt": {"draw", "raffle", "ticket"}}
+
 func sqlPrograms(t *testing.T, in inputs) (programs []program) {
 	for _, source := range []struct {
 		paths, dialect string
@@ -84,7 +87,7 @@ func scriptPrograms(name, dialect string, script []statement) []program {
 		run := func(s *session) {
 			s.runScript(s.id, after)
 			if !slices.Contains(storesRandomValues, path.Base(name)) {
-				s.observeTables(s.id)
+				s.observeTables(s.id, randomTables[path.Base(name)]...)
 			}
 		}
 		return program{name, store, run}
@@ -151,8 +154,8 @@ func (s *session) runScript(database string, script []statement) {
 	}
 }
 
-// observeTables reads all tables and views, except those of mail, which change by themselves.
-func (s *session) observeTables(database string) {
+// observeTables reads all tables and views, except the random ones and those of mail, which change by themselves.
+func (s *session) observeTables(database string, random ...string) {
 	const list = `SELECT table_schema, table_name FROM information_schema.tables
 		WHERE table_schema NOT IN ('pg_catalog', 'information_schema', 'mail') AND table_name NOT LIKE 'mail%box%'`
 
@@ -164,6 +167,10 @@ func (s *session) observeTables(database string) {
 	s.must(tables.Err)
 
 	for _, row := range tables.Rows {
+		if slices.Contains(random, string(row[1])) {
+			continue
+		}
+
 		table := strings.TrimPrefix(pgx.Identifier{string(row[0]), string(row[1])}.Sanitize(), `"public".`)
 		s.observe("rows of "+table, s.answer(conn, statement{sql: "SELECT * FROM " + table}))
 	}
