@@ -125,10 +125,15 @@ func TestColleagueOnASharingServerAnswersADoubtfulSender(t *testing.T) {
 	f.Arrives("admin@"+domain, "Subject: Returned")
 	f.wantSent("pat@plain.example", "Subject: Returned", 0)
 
+	warning := spamLetter("MAILER-DAEMON@plain.example", "delayed", away, "Still trying.")
+	f.office().Must(sendFrom(f.Node, promptClient, "", []byte(warning), returnPath))
+	f.Arrives("admin@"+domain, "Subject: delayed")
+
 	// SPF denies this sender.
 	f.offer(250, "sue@soft.example", spamLetter("sue@soft.example", "forged", "", "Hello."), "dan")
 	reply := spamLetter(colleague, "away2", away, "Until Monday.")
 	f.office().Must(sendFrom(f.Node, promptClient, "", []byte(reply), f.returnPathOf(colleague, "forged")))
+	f.Arrives("admin@"+domain, "Subject: away2")
 	f.wantSent("sue@soft.example", "away", 0)
 }
 

@@ -17,18 +17,22 @@ func (s SRS) KeeperAddress(ctx context.Context, account int64) (string, error) {
 	return s.AnswerAddress(ctx, account, Path{})
 }
 
-// AnswerAddress is like KeeperAddress, but also names a sender for automatic replies, unless that is null.
+// AnswerAddress is like KeeperAddress, but also names a sender for automatic replies. It leaves out one that is
+// null, or that would not give a plain local part of at most 64 bytes (RFC 5321 section 4.5.3.1.1).
 func (s SRS) AnswerAddress(ctx context.Context, account int64, sender Path) (string, error) {
 	key, err := s.key(ctx)
 	if err != nil {
 		return "", err
 	}
 
+	signed := func(inner string) string { return keeperPrefix + srsSum(key, keeperPrefix+inner) + "=" + inner }
 	inner := srsDay(s.Now()) + "=" + strconv.FormatInt(account, 36)
-	if !sender.IsNull() {
-		inner += "=" + sender.Domain + "=" + sender.Local
+
+	local := signed(inner + "=" + sender.Domain + "=" + sender.Local)
+	if sender.IsNull() || sender.International || len(local) > 64 || quoteLocal(local) != local {
+		return signed(inner), nil
 	}
-	return keeperPrefix + srsSum(key, keeperPrefix+inner) + "=" + inner, nil
+	return local, nil
 }
 
 // Keeper returns the account and the sender of a [SRS.AnswerAddress]. It fails like [SRS.Restore].

@@ -32,6 +32,12 @@ func TestKeeperAddress(t *testing.T) {
 	if got, sender, err := s.Keeper(t.Context(), answer); got != 4711 || sender != pat || err != nil {
 		t.Errorf("%s: got %d, %q, %v; want 4711 and %q", answer, got, sender, err, pat)
 	}
+	for _, address := range []string{"scan@[192.0.2.1]", `"a b"@far.example`, "jörg@far.example", strings.Repeat("a", 40) + "@far.example"} {
+		sender, _ := ParseAddress(address)
+		if got, err := s.AnswerAddress(t.Context(), 4711, sender); got != local || sender.IsNull() || err != nil {
+			t.Errorf("%s: got %s, %v; want %s", address, got, err, local)
+		}
+	}
 	check(local+"=far.example=pat", 0, ErrNotRewritten)
 	check(strings.Replace(answer, "Pat", "Sam", 1), 0, ErrNotRewritten)
 

@@ -114,7 +114,11 @@ func (r *router) passAnswerOn(to *Recipient) {
 		return
 	}
 
-	if m := r.message; summarize(m.header).autoSubmitted && m.structure.Root.Subtype != "report" {
+	m := r.message
+	isReport := m.structure.Root.Subtype == "report" || slices.ContainsFunc(authorsOf(m.header), func(author string) bool {
+		return isAutomatedSender(pathOf(author).Local)
+	})
+	if !isReport && summarize(m.header).autoSubmitted {
 		to.Target = storage.Recipient{Local: true, Remote: []string{to.answered.String()}}
 	}
 }
