@@ -59,6 +59,9 @@ func (d *Database) connect(ctx context.Context) (*reader, error) {
 	select {
 	case d.engine.running <- struct{}{}:
 	case <-ctx.Done():
+		if errors.Is(ctx.Err(), context.Canceled) {
+			return nil, fail(StateCanceled, "", "the statement was cancelled")
+		}
 		return nil, fail(StateUnavailable, "try again later", "too many statements are running on this node")
 	}
 
