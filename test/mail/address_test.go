@@ -125,9 +125,11 @@ func TestColleagueOnASharingServerAnswersADoubtfulSender(t *testing.T) {
 	f.Arrives("admin@"+domain, "Subject: Returned")
 	f.wantSent("pat@plain.example", "Subject: Returned", 0)
 
-	warning := spamLetter("MAILER-DAEMON@plain.example", "delayed", away, "Still trying.")
-	f.office().Must(sendFrom(f.Node, promptClient, "", []byte(warning), returnPath))
-	f.Arrives("admin@"+domain, "Subject: delayed")
+	for i, author := range []string{"MAILER-DAEMON@plain.example", "MAILER-DAEMON"} {
+		warning := spamLetter(author, fmt.Sprint("delayed", i), away, "Still trying.")
+		f.office().Must(sendFrom(f.Node, promptClient, "", []byte(warning), returnPath))
+		f.Arrives("admin@"+domain, fmt.Sprint("Subject: delayed", i))
+	}
 
 	// SPF denies this sender.
 	f.offer(250, "sue@soft.example", spamLetter("sue@soft.example", "forged", "", "Hello."), "dan")

@@ -115,9 +115,8 @@ func (r *router) passAnswerOn(to *Recipient) {
 	}
 
 	m := r.message
-	isReport := m.structure.Root.Subtype == "report" || slices.ContainsFunc(authorsOf(m.header), func(author string) bool {
-		return isAutomatedSender(pathOf(author).Local)
-	})
+	authors := authorsOf(m.header)
+	isReport := m.structure.Root.Subtype == "report" || len(authors) != 1 || isAutomatedSender(pathOf(authors[0]).Local)
 	if !isReport && summarize(m.header).autoSubmitted {
 		to.Target = storage.Recipient{Local: true, Remote: []string{to.answered.String()}}
 	}
