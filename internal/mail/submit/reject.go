@@ -24,7 +24,7 @@ var failedAuthentication = lazyregexp.New(`\b(spf=(soft)?|dmarc=)fail\b`)
 // a mailing list, a program or a forged sender; for those Reject returns an error.
 func (s *Service) Reject(ctx context.Context, r Request, header []byte, reason string) error {
 	to := returnPath(header)
-	if !mayBounce(to, recordedStanding(returnPath(header), header), header) {
+	if !mayBounce(to, recordedStanding(to, header), header) {
 		return refuse(550, 7, 1, "No bounce is sent for an automatic message or to a forged sender")
 	}
 
