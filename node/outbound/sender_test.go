@@ -2,7 +2,9 @@ package outbound
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,25 +16,27 @@ import (
 	"trivet/storage"
 )
 
-// A node accepts mail a moment before the job of its queue runs. The domain's null MX shows that a
-// question was asked.
+// A node serves its clients a moment before the job of its queue runs. The answers show that the DNS was
+// asked: the domain has a null MX, and no host for a policy.
 func TestQuestionsWaitForTheQueue(t *testing.T) {
 	t.Parallel()
 	dns := knot.Start(t, map[string][]string{"other.test": {"@ MX 0 ."}})
 
-	for name, refusalCode := range map[string]func(context.Context, *Sender) int{
-		"shared domain": func(ctx context.Context, s *Sender) int {
-			if refusal := s.AskShared(ctx, "x@other.test", netip.Addr{}); refusal != nil {
-				return refusal.Code
-			}
-			return 0
-		},
-		"backup MX": func(ctx context.Context, s *Sender) int {
-			if _, refusal := s.Secondary(ctx, "x@other.test"); refusal != nil {
-				return refusal.Code
-			}
-			return 0
-		},
+	for name, test := range map[string]struct {
+		ask  func(context.Context, *Sender) any
+		want string
+	}{
+		"shared domain": {func(ctx context.Context, s *Sender) any {
+			return s.AskShared(ctx, "x@other.test", netip.Addr{})
+		}, "Code:556"},
+		"backup MX": {func(ctx context.Context, s *Sender) any {
+			_, refusal := s.Secondary(ctx, "x@other.test")
+			return refusal
+		}, "Code:556"},
+		"MTA-STS policy": {func(ctx context.Context, s *Sender) any {
+			_, err := s.ForbiddenHosts(ctx, "other.test", nil)
+			return err
+		}, "https://mta-sts.other.test/"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := nodetest.Replica(t, func(s *config.Settings) { s.Resolver = config.Text(dns.Address) })
@@ -48,8 +52,8 @@ func TestQuestionsWaitForTheQueue(t *testing.T) {
 				s.Run(t.Context(), smtp.Config{})
 			})
 
-			if got := refusalCode(t.Context(), s); got != 556 {
-				t.Errorf("got the code %d, want the null MX's 556", got)
+			if got := fmt.Sprintf("%#v", test.ask(t.Context(), s)); !strings.Contains(got, test.want) {
+				t.Errorf("got %s, want %s in it", got, test.want)
 			}
 		})
 	}
