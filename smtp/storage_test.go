@@ -21,7 +21,7 @@ func realStore(t testing.TB) (*storage.Store, string) {
 	t.Helper()
 	dir := t.TempDir()
 
-	s := storagetest.Open(t, storage.Config{Dir: dir})
+	s := storagetest.Open(t, storage.Config{Dir: dir, Now: storagetest.NewClock().Now})
 	ctx := context.Background()
 	_, err := s.CreateDomain(ctx, "example.org")
 	for _, a := range []storage.NewAccount{{Address: "alice@example.org"}, {Address: "bob@example.org", QuotaMessages: 1}} {

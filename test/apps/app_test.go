@@ -83,6 +83,7 @@ func TestAppBesideMail(t *testing.T) {
 	w := harness.NewWorld(t)
 	far := w.Sink("far.example")
 	n := harness.NewSiteNode(t, w.Flags(domain)...)
+	n.WithClock()(harness.ToNextHour())
 	v := harness.NewSiteVisitor(n)
 	page := strings.Repeat("<p>Welcome", 500)
 	harness.SiteDeploy(n, harness.SiteFiles{"app.ts": harness.AppEvaluator, "public/index.html": page,

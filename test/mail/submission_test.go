@@ -228,7 +228,9 @@ func TestSubmissionByCurlAndMsmtp(t *testing.T) {
 func TestSubmissionOnAFollower(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "swaks")
-	c := harness.StartCluster(t, 3, harness.ClusterOptions{Flags: []string{"--resolver", "off", "--submission-messages", "3"}, Users: true}, "ann")
+	clock := harness.SiteFiles{"clock": harness.ToNextHour()}.Folder(t) + "/clock"
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{Flags: []string{"--resolver", "off", "--submission-messages", "3"}, Users: true,
+		Env: func(int) []string { return []string{"TRIVET_CLOCK_FILE=" + clock} }}, "ann")
 	ann := "ann@" + domain
 	swaks := harness.NewClient(t, "swaks")
 	send := func(n *harness.Node, subject, want string) {

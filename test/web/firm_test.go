@@ -74,6 +74,7 @@ func TestBrowserFirm(t *testing.T) {
 func TestDoctorNamesDoubtfulAccounts(t *testing.T) {
 	t.Parallel()
 	n := harness.NewOffice(t, staff("ann"), staff("cat"), staff("kim"))
+	n.WithClock()(harness.ToNextHour())
 	n.Run("domain set a.example --catch-all " + staff("cat"))
 	n.Run("group add board@a.example ann@a.example bbo@a.example")
 	n.Run("database add shop --owner " + staff("kim"))

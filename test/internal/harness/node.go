@@ -378,6 +378,12 @@ func (n *Node) WithClock() (ahead func(duration string)) {
 	}
 }
 
+// ToNextHour returns the offset that sets a clock to the start of the next hour. Sending limits start
+// anew at each full hour, so a test that reaches one must not cross it.
+func ToNextHour() string {
+	return time.Until(time.Now().Truncate(time.Hour).Add(time.Hour)).String()
+}
+
 // RunAgainst runs a command with the credentials of an S3 server.
 func (n *Node) RunAgainst(s3 *s3test.Server, line string) {
 	n.T.Helper()
