@@ -1,27 +1,57 @@
 package upgrade
 
-import "context"
+import (
+	"context"
+	"encoding/json"
+	"time"
 
-// keptRetentionLevel is the feature level of the first release whose restore prints the former retention.
-const keptRetentionLevel = 19
+	"trivet/backup"
+	"trivet/node/backups"
+	"trivet/node/config"
+)
 
-// defaultsAfterRestore selects the destination of a schedule that has the default retention of the earlier releases,
-// if the last backup is of a restored or recovered cluster. The check's own restore has paused the schedule.
-const defaultsAfterRestore = `WITH stored AS (SELECT name, CAST(value AS TEXT) AS json FROM setting),
-	schedules AS (SELECT json FROM stored WHERE name = 'backup.schedule'
-		UNION ALL SELECT json -> 'schedule' FROM stored WHERE name = 'backup.paused')
-	SELECT json ->> 'where' FROM schedules WHERE json ->> 'where' <> ''
-	AND (json ->> '$.keep.days', json ->> '$.keep.weeks', json ->> '$.keep.months') = (7, 4, 12)
-	AND (SELECT instr(json ->> '$.backup.lineage', json ->> '$.backup.origin') = 0 FROM stored WHERE name = 'backup.last')`
+// keptScheduleLevel is the feature level of the first release whose restore prints all values of the former schedule.
+const keptScheduleLevel = 19
 
-// retention names a schedule whose retention may have been reset by the step that an earlier restore printed.
-func (t *trial) retention(ctx context.Context) error {
-	if t.level >= keptRetentionLevel {
+// storedSchedule selects the schedule of the backups, which the check's own restore has paused.
+const storedSchedule = `SELECT json FROM (
+	SELECT CAST(value AS TEXT) AS json FROM setting WHERE name = 'backup.schedule'
+	UNION ALL SELECT CAST(value AS TEXT) -> 'schedule' FROM setting WHERE name = 'backup.paused'
+) WHERE json ->> 'where' <> ''`
+
+// backupOfRestored selects a row if the last backup is of a restored or recovered cluster.
+const backupOfRestored = `SELECT name FROM (SELECT name, CAST(value AS TEXT) AS json FROM setting WHERE name = 'backup.last')
+	WHERE instr(json ->> '$.backup.lineage', json ->> '$.backup.origin') = 0`
+
+// backupSchedule names a schedule that the step which an earlier restore prints would reset, or may have reset.
+func (t *trial) backupSchedule(ctx context.Context) error {
+	if t.level >= keptScheduleLevel {
 		return nil
 	}
 
-	destinations, err := t.selecting(defaultsAfterRestore)(ctx)
-	t.name("the backups to %s have the default retention, to which an earlier restore may have reset it; "+
-		"if you kept them longer before, set --days, --weeks and --months with 'trivet backup schedule'", destinations)
+	stored, err := t.selecting(storedSchedule)(ctx)
+	if err != nil || len(stored) == 0 {
+		return err
+	}
+	var schedule backups.Schedule
+	if err := json.Unmarshal([]byte(stored[0]), &schedule); err != nil {
+		return err
+	}
+
+	reset := backups.Schedule{Where: schedule.Where, Every: config.Duration(24 * time.Hour),
+		Keep: backup.Keep{Days: 7, Weeks: 4, Months: 12}}
+	if schedule.Command() != reset.Command() {
+		t.lines = append(t.lines, "if you go back to the earlier release, the 'backup schedule' that its restore prints "+
+			"sets the defaults, and can delete older backups; use this instead: "+schedule.Command())
+	}
+	if schedule.Keep != reset.Keep {
+		return nil
+	}
+
+	restored, err := t.selecting(backupOfRestored)(ctx)
+	if len(restored) > 0 {
+		t.lines = append(t.lines, "the backups to "+schedule.Where+" have the default retention, to which an earlier restore "+
+			"may have reset it; if you kept them longer before, set --days, --weeks and --months with 'trivet backup schedule'")
+	}
 	return err
 }

@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"trivet/backup"
 	"trivet/node/backups"
+	"trivet/node/config"
 	"trivet/storage/collection"
 	"trivet/storage/storagetest"
 )
@@ -58,30 +60,57 @@ func TestTrialNamesCalendarsThatDelegatesUse(t *testing.T) {
 	wantLines(t, f, "none': bob@example.org for ann@example.org; ")
 }
 
+func setJSON(f *storagetest.Fixture, name string, value any) {
+	text, err := json.Marshal(value)
+	f.Must(err)
+	f.Must(f.SetSetting(f.T.Context(), name, text))
+}
+
+// usualSchedule is what 0.5.0 stores for 'trivet backup schedule /backups'.
+var usualSchedule = backups.Schedule{Where: "/backups", Every: config.Duration(24 * time.Hour),
+	Keep: backup.Keep{Days: 7, Weeks: 4, Months: 12}, VerifyDays: backups.DefaultVerifyDays}
+
 func TestTrialNamesARetentionThatARestoreMayHaveReset(t *testing.T) {
 	f := storagetest.NewFixture(t)
-	set := func(name string, value any) {
-		text, err := json.Marshal(value)
-		f.Must(err)
-		f.Must(f.SetSetting(t.Context(), name, text))
-	}
-	usual := backups.Schedule{Where: "/backups", Keep: backup.Keep{Days: 7, Weeks: 4, Months: 12}}
-	longer := backups.Schedule{Where: "/backups", Keep: backup.Keep{Days: 7, Weeks: 4, Months: 120}}
 	const line = "the backups to /backups have the default retention"
 
-	set("backup.schedule", usual)
+	setJSON(f, "backup.schedule", usualSchedule)
 	for _, neverRestored := range []backup.Backup{{Lineage: "first"}, {Lineage: "first-branch", Origin: "first"}} {
-		set("backup.last", backups.Note{Backup: neverRestored})
+		setJSON(f, "backup.last", backups.Note{Backup: neverRestored})
 		wantLines(t, f)
 	}
 
-	set("backup.last", backups.Note{Backup: backup.Backup{Lineage: "second", Origin: "first"}})
+	setJSON(f, "backup.last", backups.Note{Backup: backup.Backup{Lineage: "second", Origin: "first"}})
 	wantLines(t, f, line)
 
-	set("backup.schedule", struct{}{}) // as in the copy that the check restores
-	set("backup.paused", backups.Paused{Schedule: usual})
+	setJSON(f, "backup.schedule", struct{}{}) // as in the copy that the check restores
+	setJSON(f, "backup.paused", backups.Paused{Schedule: usualSchedule})
 	wantLines(t, f, line)
 
-	set("backup.paused", backups.Paused{Schedule: longer})
-	wantLines(t, f)
+	longer := usualSchedule
+	longer.Keep.Months = 120
+	setJSON(f, "backup.paused", backups.Paused{Schedule: longer})
+	wantLines(t, f, "if you go back")
+}
+
+func TestTrialNamesAScheduleThatTheWayBackWouldReset(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	for flags, change := range map[string]func(*backups.Schedule){
+		"--every 24h0m0s --days 30 --weeks 4 --months 12": func(s *backups.Schedule) { s.Keep.Days = 30 },
+		"--every 1h0m0s":   func(s *backups.Schedule) { s.Every /= 24 },
+		"--continuous":     func(s *backups.Schedule) { s.Continuous = true },
+		"--recipient age1": func(s *backups.Schedule) { s.Recipients = []string{"age1"} },
+	} {
+		schedule := usualSchedule
+		change(&schedule)
+		setJSON(f, "backup.schedule", schedule)
+		wantLines(t, f, flags)
+	}
+
+	withKey := usualSchedule
+	withKey.Continuous, withKey.Access = true, backup.Access{Secret: "the secret"}
+	setJSON(f, "backup.schedule", withKey)
+	if got, err := tryStored(t.Context(), f.Store, 18); err != nil || len(got) != 1 || strings.Contains(got[0], "the secret") {
+		t.Errorf("got %q (%v), want a line without the secret", got, err)
+	}
 }

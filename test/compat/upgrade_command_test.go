@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"trivet/test/internal/harness"
 )
@@ -127,4 +128,29 @@ func checkNamesAffectedData(t *testing.T, old string) {
 			t.Errorf("got %s; want a line with %q: %t", got, text, affected)
 		}
 	}
+}
+
+// scheduleSurvivesTheWayBack has the old release restore a backup, and sets the schedule as the check or that restore says.
+func scheduleSurvivesTheWayBack(t *testing.T, old string) {
+	n, where := harness.StartCluster(t, 1, harness.ClusterOptions{Binary: old}).Nodes[0], t.TempDir()
+	n.Command("", "backup", "schedule", where, "--every", "6h", "--days", "30")
+	n.Wait("backed up", func() bool {
+		out, _ := n.Try("", "backup", "list", where) // it fails before the first backup
+		return bytes.Contains(out, []byte(`"id"`))
+	})
+
+	n.Binary = ""
+	said := n.Command("", "upgrade", "--check", n.Program())
+	n.Stop()
+
+	n.Binary, n.Data = old, t.TempDir()
+	said = append(said, n.Command("", "restore", where, "--listen", n.ListenFlag())...)
+	step := regexp.MustCompile(`trivet (backup schedule \S+ --every [^"]*)`).FindSubmatch(said)
+	if step == nil {
+		t.Fatalf("no step for the schedule in %s", said)
+	}
+
+	n.Start()
+	n.Command("", strings.Fields(string(step[1]))...)
+	harness.Office{Node: n}.Run("backup schedule", fmt.Sprintf(`"every":%d`, 6*time.Hour), `"days":30`)
 }
