@@ -117,8 +117,8 @@ func comparisonAdvice(ctx context.Context, dir datadir.Dir, store *storage.Store
 		command += " --old " + shellWord(old)
 	}
 
-	return []string{"the answers of views and saved queries were not compared; before you upgrade, " +
-		"and with the same --backup, --identity and --work, run: " + command}
+	return []string{"this command does not compare the answers of views and saved queries; if you have not done that yet, " +
+		"then before you upgrade, and with the same --backup, --identity and --work, run: " + command}
 }
 
 var plainWord = lazyregexp.New(`^[\w./-]+$`)

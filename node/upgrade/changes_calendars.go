@@ -22,7 +22,7 @@ func (t *trial) delegatedCalendars(ctx context.Context) error {
 		JOIN collection c ON c.account_id = a.id AND c.slug = ? WHERE calendar AND NOT d.disabled ORDER BY 2, 1`,
 		func(st *sqlite.Stmt) string { return st.ColumnText(0) + " for " + st.ColumnText(1) }, collection.MainCalendar)
 
-	t.name("delegates who can use the calendar, even after 'trivet calendar share ADDRESS NAME WHO none': %s; "+
+	t.name("those who may send as an account can use its calendar, even after 'trivet calendar share ADDRESS NAME WHO none': %s; "+
 		"if one should not, run that command after the upgrade", pairs)
 	return err
 }
