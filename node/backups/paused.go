@@ -44,8 +44,8 @@ func (s Schedule) Command() string {
 	return line
 }
 
-// command returns the command that sets all values of the drills.
-func (d DrillSchedule) command() string {
+// Command returns the command that sets all values of the drills.
+func (d DrillSchedule) Command() string {
 	words := []string{"trivet backup drill --every", d.Every.String()}
 	if d.Identity != "" {
 		words = append(words, "--identity", shellWord(d.Identity))
@@ -136,7 +136,7 @@ func (s *Scheduler) waiting(ctx context.Context) (all []gate.Waiting, _ error) {
 	}
 	if drills := status.Paused.Drills; drills.Every > 0 {
 		all = append(all, gate.Waiting{What: "scheduled restore drills", Reason: gate.Manual,
-			Why: "they ran on the original", Fix: drills.command()})
+			Why: "they ran on the original", Fix: drills.Command()})
 	}
 	return all, nil
 }

@@ -70,7 +70,7 @@ func tryStored(ctx context.Context, store *storage.Store, level int) ([]string, 
 	t := &trial{store: store, level: level}
 	err := errors.Join(t.sites(ctx), t.applications(ctx), t.scripts(ctx), t.databases(ctx), t.savedQueries(ctx),
 		t.addresses(ctx), t.rspamd(ctx), t.affectedData(ctx), t.forwardingRules(ctx), t.sendmail(ctx),
-		t.delegatedCalendars(ctx), t.backupSchedule(ctx))
+		t.delegatedCalendars(ctx), t.backupSchedules(ctx))
 	return t.lines, errors.Join(err, ctx.Err())
 }
 

@@ -3,46 +3,49 @@ package upgrade
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"time"
 
 	"trivet/backup"
 	"trivet/node/backups"
 	"trivet/node/config"
+	"trivet/storage"
 )
 
-// keptScheduleLevel is the feature level of the first release whose restore prints all values of the former schedule.
+// keptScheduleLevel is the feature level of the first release whose restore prints all values of the former schedules.
 const keptScheduleLevel = 19
-
-// storedSchedule selects the schedule of the backups, which the check's own restore has paused.
-const storedSchedule = `SELECT json FROM (
-	SELECT CAST(value AS TEXT) AS json FROM setting WHERE name = 'backup.schedule'
-	UNION ALL SELECT CAST(value AS TEXT) -> 'schedule' FROM setting WHERE name = 'backup.paused'
-) WHERE json ->> 'where' <> ''`
 
 // backupOfRestored selects a row if the last backup is of a restored or recovered cluster.
 const backupOfRestored = `SELECT name FROM (SELECT name, CAST(value AS TEXT) AS json FROM setting WHERE name = 'backup.last')
 	WHERE instr(json ->> '$.backup.lineage', json ->> '$.backup.origin') = 0`
 
-// backupSchedule names a schedule that the step which an earlier restore prints would reset, or may have reset.
-func (t *trial) backupSchedule(ctx context.Context) error {
+// backupSchedules names what the restore of an earlier release would lose of the schedules, or may have lost.
+func (t *trial) backupSchedules(ctx context.Context) error {
 	if t.level >= keptScheduleLevel {
 		return nil
 	}
 
-	stored, err := t.selecting(storedSchedule)(ctx)
-	if err != nil || len(stored) == 0 {
-		return err
-	}
-	var schedule backups.Schedule
-	if err := json.Unmarshal([]byte(stored[0]), &schedule); err != nil {
-		return err
+	var all backups.Paused // the check's own restore has paused them
+	err := errors.Join(t.readSetting(ctx, "backup.paused", &all),
+		t.readSetting(ctx, "backup.schedule", &all.Schedule), t.readSetting(ctx, "backup.drills", &all.Drills))
+	if err == nil && all.Schedule.Where != "" {
+		err = t.nameResetSchedule(ctx, all.Schedule)
 	}
 
+	if all.Drills.Every > 0 {
+		t.lines = append(t.lines, "if you go back to the earlier release, its restore ends the scheduled drills; "+
+			"start them again with: "+all.Drills.Command())
+	}
+	return err
+}
+
+// nameResetSchedule compares a schedule with the one that the step of an earlier restore sets.
+func (t *trial) nameResetSchedule(ctx context.Context, schedule backups.Schedule) error {
 	reset := backups.Schedule{Where: schedule.Where, Every: config.Duration(24 * time.Hour),
 		Keep: backup.Keep{Days: 7, Weeks: 4, Months: 12}}
 	if schedule.Command() != reset.Command() {
 		t.lines = append(t.lines, "if you go back to the earlier release, the 'backup schedule' that its restore prints "+
-			"sets the defaults, and can delete older backups; use this instead: "+schedule.Command())
+			"has none of your values; use this instead: "+schedule.Command())
 	}
 	if schedule.Keep != reset.Keep {
 		return nil
@@ -54,4 +57,16 @@ func (t *trial) backupSchedule(ctx context.Context) error {
 			"may have reset it; if you kept them longer before, set --days, --weeks and --months with 'trivet backup schedule'")
 	}
 	return err
+}
+
+// readSetting decodes a setting, if it exists, over what value holds.
+func (t *trial) readSetting(ctx context.Context, name string, value any) error {
+	text, err := t.store.Setting(ctx, name)
+	if storage.KindOf(err) == storage.KindNotFound {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, value)
 }

@@ -114,3 +114,16 @@ func TestTrialNamesAScheduleThatTheWayBackWouldReset(t *testing.T) {
 		t.Errorf("got %q (%v), want a line without the secret", got, err)
 	}
 }
+
+func TestTrialNamesDrillsThatTheWayBackWouldEnd(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	drills := backups.DrillSchedule{Every: config.Duration(168 * time.Hour), Identity: "/my key"}
+	const command = "trivet backup drill --every 168h0m0s --identity '/my key'"
+
+	setJSON(f, "backup.drills", drills)
+	wantLines(t, f, command)
+
+	setJSON(f, "backup.drills", struct{}{}) // as in the copy that the check restores
+	setJSON(f, "backup.paused", backups.Paused{Drills: drills})
+	wantLines(t, f, command)
+}
