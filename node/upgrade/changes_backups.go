@@ -25,16 +25,18 @@ func (t *trial) backupSchedules(ctx context.Context) error {
 		return nil
 	}
 
-	var all backups.Paused // the check's own restore has paused them
-	err := errors.Join(t.readSetting(ctx, "backup.paused", &all),
-		t.readSetting(ctx, "backup.schedule", &all.Schedule), t.readSetting(ctx, "backup.drills", &all.Drills))
+	var all backups.Paused
+	err := errors.Join(t.readSetting(ctx, "backup.schedule", &all.Schedule), t.readSetting(ctx, "backup.drills", &all.Drills))
+	if err == nil && all.Schedule.Where == "" && all.Drills.Every == 0 { // the check's own restore has paused them
+		err = t.readSetting(ctx, "backup.paused", &all)
+	}
 	if err == nil && all.Schedule.Where != "" {
 		err = t.nameResetSchedule(ctx, all.Schedule)
 	}
 
 	if all.Drills.Every > 0 {
 		t.lines = append(t.lines, "if you go back to the earlier release, its restore ends the scheduled drills; "+
-			"start them again with: "+all.Drills.Command())
+			"once backups are scheduled, start them again on their node with: "+all.Drills.Command())
 	}
 	return err
 }
@@ -45,7 +47,7 @@ func (t *trial) nameResetSchedule(ctx context.Context, schedule backups.Schedule
 		Keep: backup.Keep{Days: 7, Weeks: 4, Months: 12}}
 	if schedule.Command() != reset.Command() {
 		t.lines = append(t.lines, "if you go back to the earlier release, the 'backup schedule' that its restore prints "+
-			"has none of your values; use this instead: "+schedule.Command())
+			"sets the defaults, which can delete older backups or end the continuous backup; use this instead: "+schedule.Command())
 	}
 	if schedule.Keep != reset.Keep {
 		return nil
@@ -59,7 +61,7 @@ func (t *trial) nameResetSchedule(ctx context.Context, schedule backups.Schedule
 	return err
 }
 
-// readSetting decodes a setting, if it exists, over what value holds.
+// readSetting decodes a setting, if it exists.
 func (t *trial) readSetting(ctx context.Context, name string, value any) error {
 	text, err := t.store.Setting(ctx, name)
 	if storage.KindOf(err) == storage.KindNotFound {

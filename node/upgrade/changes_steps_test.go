@@ -90,7 +90,7 @@ func TestTrialNamesARetentionThatARestoreMayHaveReset(t *testing.T) {
 	longer := usualSchedule
 	longer.Keep.Months = 120
 	setJSON(f, "backup.paused", backups.Paused{Schedule: longer})
-	wantLines(t, f, "if you go back")
+	wantLines(t, f, "can delete older backups")
 }
 
 func TestTrialNamesAScheduleThatTheWayBackWouldReset(t *testing.T) {
@@ -117,13 +117,18 @@ func TestTrialNamesAScheduleThatTheWayBackWouldReset(t *testing.T) {
 
 func TestTrialNamesDrillsThatTheWayBackWouldEnd(t *testing.T) {
 	f := storagetest.NewFixture(t)
-	drills := backups.DrillSchedule{Every: config.Duration(168 * time.Hour), Identity: "/my key"}
-	const command = "trivet backup drill --every 168h0m0s --identity '/my key'"
+	drills := backups.DrillSchedule{Every: config.Duration(168 * time.Hour), Identity: "/my key", Work: "/work"}
+	const command = "trivet backup drill --every 168h0m0s --identity '/my key' --work /work"
+
+	setJSON(f, "backup.drills", backups.DrillSchedule{}) // turned off
+	wantLines(t, f)
 
 	setJSON(f, "backup.drills", drills)
 	wantLines(t, f, command)
 
 	setJSON(f, "backup.drills", struct{}{}) // as in the copy that the check restores
-	setJSON(f, "backup.paused", backups.Paused{Drills: drills})
-	wantLines(t, f, command)
+	continuous := usualSchedule
+	continuous.Continuous = true
+	setJSON(f, "backup.paused", backups.Paused{Schedule: continuous, Drills: drills})
+	wantLines(t, f, "--continuous", command)
 }

@@ -155,8 +155,8 @@ that may be deleted after a day; later, restore a backup instead.
   3. Put that directory in the place of %[2]s, with the same owner, and start Trivet.
      In a container, mount a new volume at %[2]s.back for step 2, and then run Trivet on that volume.
   4. Join the other nodes with empty data directories: 'trivet cluster invite'.
-  5. Take the steps that the restore has printed: until then, queued mail, outboxes and backups wait.
-     If the upgrade has printed commands for the backups and drills, use those.
+  5. If the upgrade has printed commands for the backups or drills, run those, and no other 'backup schedule'.
+     Then resume what 'trivet waiting' still lists (since 0.4.0), such as queued mail and outboxes.
 `
 
 func (u *Upgrade) say(format string, args ...any) { fmt.Fprintf(u.Progress, format+"\n", args...) }
