@@ -107,6 +107,10 @@ func TestTrialNamesAScheduleThatTheWayBackWouldReset(t *testing.T) {
 		wantLines(t, f, flags)
 	}
 
+	setJSON(f, "backup.paused", backups.Paused{Schedule: backups.Schedule{Where: "/former", Continuous: true}})
+	setJSON(f, "backup.schedule", usualSchedule)
+	wantLines(t, f)
+
 	withKey := usualSchedule
 	withKey.Continuous, withKey.Access = true, backup.Access{Secret: "the secret"}
 	setJSON(f, "backup.schedule", withKey)

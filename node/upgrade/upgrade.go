@@ -155,8 +155,8 @@ that may be deleted after a day; later, restore a backup instead.
   3. Put that directory in the place of %[2]s, with the same owner, and start Trivet.
      In a container, mount a new volume at %[2]s.back for step 2, and then run Trivet on that volume.
   4. Join the other nodes with empty data directories: 'trivet cluster invite'.
-  5. If the upgrade has printed commands for the backups or drills, run those, and no other 'backup schedule'.
-     Then resume what 'trivet waiting' still lists (since 0.4.0), such as queued mail and outboxes.
+  5. If the upgrade has printed a 'backup schedule' command, run it. Then resume what 'trivet waiting'
+     still lists (before 0.4.0: what the restore has named), and last the drills.
 `
 
 func (u *Upgrade) say(format string, args ...any) { fmt.Fprintf(u.Progress, format+"\n", args...) }
