@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"reflect"
 	"regexp"
 	"strings"
@@ -232,13 +233,14 @@ func FuzzDiscovery(f *testing.F) {
 	f.Add("GET", "mta-sts.example.org", "/.well-known/mta-sts.txt", "")
 	f.Add("GET", "autoconfig.example.org", "/mail/config-v1.1.xml?emailaddress=%00@example.org", "")
 	f.Add("GET", "x", "/apple.mobileconfig?email=]]>@example.org", "")
+	f.Add("GET", "x", "/#\x10", "")
 
 	f.Fuzz(func(t *testing.T, method, host, target, body string) {
 		if method != http.MethodPost {
 			method = http.MethodGet
 		}
 
-		if r, err := http.NewRequest(method, target, nil); err != nil || !strings.HasPrefix(target, "/") || r.URL.Host != "" || strings.ContainsAny(target, " \r\n") {
+		if _, err := url.ParseRequestURI(target); err != nil || !strings.HasPrefix(target, "/") || strings.ContainsAny(target, " \r\n") {
 			return // not a request that a server could receive
 		}
 
