@@ -66,7 +66,7 @@ func setJSON(f *storagetest.Fixture, name string, value any) {
 	f.Must(f.SetSetting(f.T.Context(), name, text))
 }
 
-// usualSchedule is what 0.5.0 stores for 'trivet backup schedule /backups'.
+// usualSchedule has the values that 0.5.0 stores for 'trivet backup schedule /backups'.
 var usualSchedule = backups.Schedule{Where: "/backups", Every: config.Duration(24 * time.Hour),
 	Keep: backup.Keep{Days: 7, Weeks: 4, Months: 12}, VerifyDays: backups.DefaultVerifyDays}
 

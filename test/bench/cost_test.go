@@ -120,7 +120,7 @@ func (n inProcess) checkLargeMessages(t *testing.T, imap *benchConn) {
 		})
 	})
 	t.Run("with checkpoints and new segments", func(t *testing.T) {
-		// Filling each segment of the log with zeros would add 0.76 in every round. Background work adds to only some.
+		// Filling each segment of the log with zeros would add 0.76 in every round. A first round alone can be 0.5 higher.
 		const messages, client, bound, rounds = 100, 1, 4, 3
 		for range rounds {
 			before := ioCounter(t, os.Getpid(), "wchar")
