@@ -1,7 +1,9 @@
 package compat
 
 import (
+	"encoding/json"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -30,7 +32,9 @@ func TestCheckNamesWhatTheOwnerOfLastReleaseMustDo(t *testing.T) {
 	}
 	leave()
 
-	wantLines(t, compareAnswers(n).Changes, "removed accounts .*: "+oli+` \(until .*account disable`, "although smtp-connections is 0")
+	advice := []string{"removed accounts .*: " + oli + ` \(until .*account disable`, "although smtp-connections is 0"}
+	wantLines(t, compareAnswers(n).Changes, advice...)
+	backups, identity := encryptedBackup(n)
 
 	n.Command("", "account", "restore", oli)
 	n.Command("", "account", "disable", oli)
@@ -39,12 +43,24 @@ func TestCheckNamesWhatTheOwnerOfLastReleaseMustDo(t *testing.T) {
 	if _, err := n.Try("", "upgrade", "--check", harness.Binary); err == nil || !strings.Contains(err.Error(), "with the release in use") {
 		t.Errorf("the check of a stopped node = %v, want the advice to start the old release", err)
 	}
+	wantLines(t, compareAnswers(n, "--backup", backups, "--identity", identity).Changes, advice...)
 
 	n.Start()
 	leave()
 	if got := n.Plain("calendar", "list", ann); !strings.Contains(string(got), "Rota") {
 		t.Errorf("ann has lost the team's calendar:\n%s", got)
 	}
+}
+
+// encryptedBackup backs up n, and returns the directory and the file with the secret key.
+func encryptedBackup(n *harness.Node) (backups, identity string) {
+	backups, identity = n.T.TempDir(), filepath.Join(n.T.TempDir(), "identity")
+	var key struct{ Recipient string }
+	if err := json.Unmarshal(n.Command("", "backup", "key", identity), &key); err != nil {
+		n.T.Fatal(err)
+	}
+	n.BackUp(backups, "--recipient", key.Recipient)
+	return backups, identity
 }
 
 func allowAnySMTPConnections(t *testing.T, dir datadir.Dir) {
