@@ -33,6 +33,8 @@ var slipQueries = []struct{ sql, answer, warning string }{
 	{"SELECT id. count(*) FROM orders", "3", `"id" is no schema`},
 	{"SELECT max(id)::int (2) FROM orders", "3", "(2) is ignored after a type"},
 	{"SELECT max(id) day FROM orders", "3", "write AS before it"},
+	{"SELECT regexp_instr('a-a', 'a', 1, 1, 2)", "2", "is taken for 1"},
+	{"SELECT regexp_instr('a-a', 'a', 1, 1, -1)", "2", "is taken for 1"},
 }
 
 // warningsOf runs a script, and returns the first value of its last result and its warnings.

@@ -11,6 +11,7 @@ import (
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
 )
 
 // This file notes the slips that only names and types reveal. See [syntax.Slip].
@@ -73,6 +74,13 @@ func (b *binder) checkWord(n *syntax.Name) {
 		s.rowUses = append(s.rowUses, columnUse{compound{Span: n.Span}, n.Name, s.relations[i]})
 	} else if i < 0 && !n.Quoted && n.Name == "current_database" {
 		b.slip(n, "%s is taken for a function; write () after it", n.Name)
+	}
+}
+
+// checkEndOption checks the fifth argument of regexp_instr, into which a surplus argument moves the number of a match.
+func (b *binder) checkEndOption(c invocation) {
+	if option := c.arg(4); c.name == "regexp_instr" && !slices.Contains([]int64{0, 1}, types.Int(option.constant)) {
+		b.slip(option.node, "the fifth argument of regexp_instr is taken for 1; write 0 for the start of the match, or 1 for its end")
 	}
 }
 

@@ -217,6 +217,8 @@ func (b *binder) pgfuncCall(c invocation) (value, bool) {
 		return value{}, false
 	}
 
+	b.checkEndOption(c)
+
 	switch to := types.NamedExactly(c.name); {
 	case c.Names != nil && pgfunc.Exists(c.name):
 		b.check(c, pgsql.Unsupported("naming the arguments of "+c.name, "give them in order"))
