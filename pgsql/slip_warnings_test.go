@@ -101,6 +101,19 @@ func TestSlipsOfOtherDialectsAndExtensionsGetNoWarning(t *testing.T) {
 	}
 }
 
+func TestValidEndOptionsGetNoWarning(t *testing.T) {
+	t.Parallel()
+	c := listen(t, startTrivetIn(t, "postgresql"))
+	ask(t, c.PgConn, slipTables)
+
+	for option, want := range map[string]string{"0": "1", "1": "2", "NULL": "-1", "id": "2"} {
+		sql := "SELECT coalesce(regexp_instr('a-a', 'a', 1, 1, " + option + "), -1) FROM customer WHERE name = 'Ann'"
+		if got, warnings := c.warningsOf(t, sql); got != want || warnings != "" {
+			t.Errorf("%s: got %s with %q, want %s without a warning", sql, got, warnings, want)
+		}
+	}
+}
+
 // PostgreSQL needs these types, so a view must keep them.
 func TestTypesOfUnnestedRecordsAreNoSlip(t *testing.T) {
 	t.Parallel()

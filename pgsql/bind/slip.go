@@ -77,10 +77,16 @@ func (b *binder) checkWord(n *syntax.Name) {
 	}
 }
 
-// checkEndOption checks the fifth argument of regexp_instr, into which a surplus argument moves the number of a match.
+// checkEndOption notes a slip if the fifth argument of regexp_instr is a constant other than 0 and 1. In
+// regexp_instr(t, 'o', 1, 1, 2), a 1 too many has moved the number of the match there.
 func (b *binder) checkEndOption(c invocation) {
-	if option := c.arg(4); c.name == "regexp_instr" && !slices.Contains([]int64{0, 1}, types.Int(option.constant)) {
-		b.slip(option.node, "the fifth argument of regexp_instr is taken for 1; write 0 for the start of the match, or 1 for its end")
+	if c.name != "regexp_instr" || !b.databaseIsPostgreSQL() {
+		return
+	}
+
+	if option := c.arg(4); !slices.Contains([]int64{0, 1}, types.Int(option.constant)) {
+		b.tree.AddSlip(syntax.Slip{Span: option.node.Extent(), Repair: " 1",
+			Warning: "the fifth argument of regexp_instr is taken for 1; write 0 for the start of the match, or 1 for its end"})
 	}
 }
 
