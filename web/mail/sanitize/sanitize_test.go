@@ -64,7 +64,7 @@ func checkStyles(t *testing.T, name, text string, images bool) {
 	if strings.ContainsAny(text, "<\\") {
 		t.Errorf("%s: it could end its element: %q", name, text)
 	}
-	depth := 0
+	depth, inQuery, atProperty := 0, false, false
 	for l := css.NewLexer(parse.NewInputBytes([]byte(text))); ; {
 		kind, data := l.Next()
 		token := strings.ToLower(string(data))
@@ -95,10 +95,16 @@ func checkStyles(t *testing.T, name, text string, images bool) {
 		case css.BadURLToken, css.BadStringToken, css.CustomPropertyNameToken:
 			t.Errorf("%s: %q is left", name, data)
 		case css.IdentToken:
-			if depth > 0 && slices.Contains([]string{"position", "content", "transform", "animation", "behavior", "z-index", "src", "cursor", "filter"}, token) {
+			if atProperty && slices.Contains([]string{"position", "content", "transform", "animation", "behavior", "z-index", "src", "cursor", "filter"}, token) {
 				t.Errorf("%s: %q is left in %q", name, data, text)
 			}
+		case css.WhitespaceToken:
+			continue
 		}
+
+		// A property begins a declaration. The block of a media query begins with a selector.
+		atProperty = kind == css.SemicolonToken || kind == css.LeftBraceToken && !inQuery
+		inQuery = kind == css.AtKeywordToken || inQuery && kind != css.LeftBraceToken
 	}
 }
 
@@ -162,7 +168,8 @@ func FuzzClean(f *testing.F) {
 		}
 		f.Add(string(data))
 	}
-	for _, seed := range []string{"<p><img src=https://x/ alt='a\"><script>'></p>", "<span style=mso-x:y>", "<script/><img src=https://x/>", "<<!---->img src=https://x/>", "<<title></title>a href=/logout>", "<</ >img src=https://x/>", "<style>a{background:url(http:"} {
+	for _, seed := range []string{"<p><img src=https://x/ alt='a\"><script>'></p>", "<span style=mso-x:y>", "<script/><img src=https://x/>", "<<!---->img src=https://x/>", "<<title></title>a href=/logout>", "<</ >img src=https://x/>", "<style>a{background:url(http:",
+		"<style>p{background:src", "<style>p{font-family:'a;src:b'}", "<style>@media print{content:hover{color:red}}"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, in string) {
