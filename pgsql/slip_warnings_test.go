@@ -35,6 +35,9 @@ var slipQueries = []struct{ sql, answer, warning string }{
 	{"SELECT max(id) day FROM orders", "3", "write AS before it"},
 	{"SELECT regexp_instr('a-a', 'a', 1, 1, 2)", "2", "is taken for 1"},
 	{"SELECT regexp_instr('a-a', 'a', 1, 1, -1)", "2", "is taken for 1"},
+	{"SELECT regexp_instr(name, '^.', 1, 1, 2) FROM customer GROUP BY regexp_instr(name, '^.', 1, 1, 2)", "2", "is taken for 1"},
+	{"SELECT DISTINCT regexp_instr(name, '^.', 1, 1, 2) FROM customer ORDER BY regexp_instr(name, '^.', 1, 1, 2)", "2", "is taken for 1"},
+	{"SELECT id. length(name) FROM customer GROUP BY id. length(name)", "3", `"id" is no schema`},
 }
 
 // warningsOf runs a script, and returns the first value of its last result and its warnings.

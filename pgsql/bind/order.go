@@ -53,12 +53,13 @@ func (b *binder) position(key syntax.Node, columns []column, clause string) *col
 	return &columns[at]
 }
 
-// repeatedAt is [binder.listedAt] for a key that is then not bound. It gets the references of the result.
+// repeatedAt is [binder.listedAt] for a key that is then not bound. It gets the references and slips of the result.
 func (b *binder) repeatedAt(key syntax.Node, columns []column) int {
 	at := b.listedAt(key, columns)
 	if at >= 0 {
 		b.recordRepeated(key, columns[at].node)
 		b.resolveRepeated(key, columns[at].node)
+		b.repeatSlips(key, columns[at].node)
 	}
 	return at
 }

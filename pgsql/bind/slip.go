@@ -23,6 +23,17 @@ func (b *binder) slip(n syntax.Node, format string, args ...any) {
 	}
 }
 
+// repeatSlips gives a key the slips of the result that is spelled like it, so that both are repaired alike.
+func (b *binder) repeatSlips(key, result syntax.Node) {
+	b.spend(len(b.tree.Slips))
+	for _, s := range b.tree.Slips {
+		span, isInside := moved(s.Span, result, key)
+		if isInside && !slices.ContainsFunc(b.tree.Slips, func(known syntax.Slip) bool { return known.Span == span }) {
+			b.tree.AddSlip(syntax.Slip{Span: span, Warning: s.Warning, Repair: s.Repair})
+		}
+	}
+}
+
 var systemSchemas = syntax.NewKeywords("pg_catalog information_schema pg_temp " + mailview.Schema)
 
 // checkSchema notes a slip if a name of so many parts begins with a schema that does not exist. In
