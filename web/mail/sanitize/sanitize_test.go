@@ -64,7 +64,10 @@ func checkStyles(t *testing.T, name, text string, images bool) {
 	if strings.ContainsAny(text, "<\\") {
 		t.Errorf("%s: it could end its element: %q", name, text)
 	}
-	depth, inQuery, atProperty := 0, false, false
+	if property := harmfulProperty(text); property != "" {
+		t.Errorf("%s: %q is left in %q", name, property, text)
+	}
+	depth := 0
 	for l := css.NewLexer(parse.NewInputBytes([]byte(text))); ; {
 		kind, data := l.Next()
 		token := strings.ToLower(string(data))
@@ -94,17 +97,39 @@ func checkStyles(t *testing.T, name, text string, images bool) {
 			}
 		case css.BadURLToken, css.BadStringToken, css.CustomPropertyNameToken:
 			t.Errorf("%s: %q is left", name, data)
-		case css.IdentToken:
-			if atProperty && slices.Contains([]string{"position", "content", "transform", "animation", "behavior", "z-index", "src", "cursor", "filter"}, token) {
-				t.Errorf("%s: %q is left in %q", name, data, text)
-			}
-		case css.WhitespaceToken:
-			continue
 		}
+	}
+}
 
-		// A property begins a declaration. The block of a media query begins with a selector.
-		atProperty = kind == css.SemicolonToken || kind == css.LeftBraceToken && !inQuery
-		inQuery = kind == css.AtKeywordToken || inQuery && kind != css.LeftBraceToken
+var harmfulProperties = []string{"position", "content", "transform", "animation", "behavior", "z-index", "src", "cursor", "filter"}
+
+// harmfulProperty returns a property that CSS must not set, or "". As a value or a selector, its name does no harm.
+func harmfulProperty(text string) (property string) {
+	previous := ""
+	for _, t := range cssTokens([]byte(text)) {
+		switch {
+		case t.kind == css.WhitespaceToken:
+			continue
+		case t.kind == css.ColonToken && slices.Contains(harmfulProperties, previous):
+			property = previous
+		case t.kind == css.LeftBraceToken: // it was part of a selector
+			property = ""
+		case property != "" && (t.kind == css.SemicolonToken || t.kind == css.RightBraceToken):
+			return property
+		}
+		previous = strings.ToLower(t.text)
+	}
+	return property
+}
+
+func TestCheckFindsHarmfulProperties(t *testing.T) {
+	for _, text := range []string{
+		"a{Position :fixed}", "a{color:red;/**/position:fixed;margin:0}b{}", "a{b{color:red}position:fixed}",
+		"a{@media print{position:fixed}}", "@media print;a{position:fixed",
+	} {
+		if got := harmfulProperty(text); got != "position" {
+			t.Errorf("%s: got %q, want position", text, got)
+		}
 	}
 }
 
