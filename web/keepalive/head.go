@@ -19,7 +19,7 @@ const endOfHead = "\r\n\r\n"
 
 var (
 	lengthName  = regexp.MustCompile(`(?i)\ncontent-length`)
-	lengthValue = regexp.MustCompile(`(?i)\ncontent-length: ([0-9]+)\r\n`)
+	lengthValue = regexp.MustCompile(`(?i)\ncontent-length: ([0-9]+)\r\n[^ \t]`) // and no continuation line
 )
 
 // isPlain reports whether r is a small HTTP/1.1 GET or POST without chunking, Expect, Upgrade or

@@ -18,6 +18,7 @@ func FuzzHead(f *testing.F) {
 		"Content-Length: +4", "Content-Length: 4 ", "Content-Length: ", "Content-Length: 4\r\n 0",
 		"Content-Length: 4\r\ncontent-length:4", "Content-Length: 5\r\ncontent-length:4",
 		"Content-Length: 4\r\nTransfer-Encoding: chunked", "Content-Length: 4\n\nGET / HTTP/1.1",
+		"Content-Length: 4\r\n  ", "Content-Length: 4\r\n\t", "Content-Length: 4\r\nA: b\r\n c",
 		"Content-Length : 4", "Content-Length: 18446744073709551620", "A: b", "A: \x01"}
 	for _, before := range fields {
 		for _, next := range fields {
