@@ -106,7 +106,8 @@ func (t *trial) removedSharers(ctx context.Context) error {
 	}
 
 	t.name("removed accounts that took shared calendars or address books with them: %s; if others need those, "+
-		"run 'trivet account restore' in time and 'trivet account disable' at once, and offboard and remove the account after the upgrade", owners)
+		"run 'trivet account restore' in time and 'trivet account disable' at once; "+
+		"after the upgrade, offboard the account with --no-access and remove it again", owners)
 	return nil
 }
 

@@ -32,7 +32,7 @@ func TestCheckNamesWhatTheOwnerOfLastReleaseMustDo(t *testing.T) {
 	}
 	leave()
 
-	advice := []string{"removed accounts .*: " + oli + ` \(until .*account disable`, "although smtp-connections is 0"}
+	advice := []string{"removed accounts .*: " + oli + ` \(until .*account disable.*--no-access`, "although smtp-connections is 0"}
 	wantLines(t, compareAnswers(n).Changes, advice...)
 	backups, identity := encryptedBackup(n)
 
