@@ -41,6 +41,16 @@ func (l *link) pass(d time.Duration, parts int) {
 	l.flying -= parts
 }
 
+// takeMost returns the most parts that were in flight since its last call.
+func (l *link) takeMost() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	most := l.most
+	l.most = 0
+	return most
+}
+
 func (l *link) writeSmall() time.Duration {
 	began := time.Now()
 	l.pass(0, 0)
@@ -115,10 +125,10 @@ func TestStepsAreWideOnlyWithoutSmallWrites(t *testing.T) {
 		l := &link{perPart: time.Millisecond, roundTrip: time.Millisecond}
 		l.Observe(l.writeSmall())
 		mostInFlight := func() int {
-			l.most = 0
+			l.takeMost()
 			l.upload(t, 48)
 			l.writeSmall() // the command that claims the parts
-			return l.most
+			return l.takeMost()
 		}
 		if most := mostInFlight(); most < wideStep {
 			t.Errorf("alone, %d parts were in flight, want at least %d", most, wideStep)
