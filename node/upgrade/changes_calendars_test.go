@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -37,6 +38,20 @@ func TestTrialNamesLeaversWhoseCalendarsWouldPassOn(t *testing.T) {
 
 	f.Must(f.Archive.SetHold(ctx, "kim@example.org", "a lawsuit"))
 	want(19, "address books: kim@example.org; if")
+}
+
+func TestTrialAdvisesNoAccessForLeaversOfOlderReleases(t *testing.T) {
+	f, ctx := storagetest.NewFixture(t), t.Context()
+	kim, bob := f.AddAccount("kim@example.org"), f.AddAccount("bob@example.org")
+	c, err := f.Collections.Create(ctx, collection.Creation{Owner: kim.ID, Kind: collection.Events, Slug: "rota"})
+	f.Must(err)
+	f.Must(f.Collections.SetShare(ctx, c.ID, collection.Share{Grantee: bob.Address, Access: collection.Read}))
+	f.Must(f.SetDisabled(ctx, kim.Address, true))
+
+	want := regexp.MustCompile("address books: kim@example.org; .*offboard.* with --no-access and --no-forward")
+	if got, err := tryStored(ctx, f.Store, dataTrialLevel-1); err != nil || !slices.ContainsFunc(got, want.MatchString) {
+		t.Errorf("got %q (%v), want a line with %q", got, err, want)
+	}
 }
 
 func TestTrialNamesRemovedAccountsThatSharedCalendars(t *testing.T) {

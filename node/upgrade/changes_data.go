@@ -39,7 +39,8 @@ func (t *trial) affectedData(ctx context.Context) error {
 		{t.chainedRules, "accounts whose rules now also forward what a colleague's rule or script has sent them: %s; " +
 			"ask their owners to check those rules"},
 		{t.selecting(leaversWhoShare), "disabled accounts that own shared calendars or address books: %s; " +
-			"after the upgrade, run 'trivet account offboard' before you remove them"},
+			"after the upgrade, run 'trivet account offboard' before you remove them, " +
+			"with --no-access and --no-forward unless the successor may read their mail and calendars"},
 	} {
 		names, err := search.find(ctx)
 		t.name(search.format, names)
