@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"trivet/internal/testkit/need"
@@ -179,9 +180,26 @@ func TestMissingQuorumIsNoHang(t *testing.T) {
 	c.Nodes[1].Kill()
 	n.Wait("without a quorum", func() bool { return !n.Ready() })
 	m.awaitResets(n)
+}
 
-	n.Stop()
+// An unfinished message keeps the node from exiting. One that exits at once need not disarm the watchdog.
+func TestSlowStopIsNoHang(t *testing.T) {
+	t.Parallel()
+	n := harness.NewNode(t)
+	n.Flags = append(n.Flags, "--shutdown-timeout=4m")
+	m := watched(t, n)
+
+	must := harness.Office{Node: n}.Must
+	sender, err := harness.DialSMTP(n.At("smtp"))
+	must(err)
+	defer sender.Close()
+	must(sender.Cmd(250, "MAIL FROM:<sender@elsewhere.example>"))
+	must(sender.Cmd(250, "RCPT TO:<admin@%s>", domain))
+	must(sender.Cmd(354, "DATA"))
+
+	n.Signal(syscall.SIGTERM)
 	n.Wait("disarming the watchdog", func() bool { return slices.Contains(m.heard(), "WATCHDOG_USEC=0") })
+	must(sender.Cmd(250, "From: <sender@elsewhere.example>\r\nSubject: Late\r\n\r\nJust in time.\r\n."))
 }
 
 func TestBlockedDiskIsNoHang(t *testing.T) {
