@@ -18,7 +18,7 @@ func TestCheckGo(t *testing.T) {
 		{"go", "1.26.0", "auto", ""},
 		{"go", "1.999.0", "local", "needs Go 1.999 or later"},
 		{"go", "1.999.0", "auto", "could not fetch a newer one"},
-		{"go", "1.26.99", "local", "needs Go 1.26.99 or later"},
+		{"go", "1.27.99", "local", "needs Go 1.27.99 or later"},
 		{"./old-go", "1.26.0", "auto", "is go1.19.8 linux/amd64"},
 		{"no-go", "1.26.0", "auto", `there is no program "no-go"`},
 	} {

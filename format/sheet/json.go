@@ -2,13 +2,12 @@ package sheet
 
 import (
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"trivet/format/textfile"
 	"trivet/internal/base/csvfile"

@@ -19,7 +19,7 @@ func TestWorkflowsNameTheirRunnerAndShareTheirGo(t *testing.T) {
 
 	version, err := os.ReadFile("../../.github/.go-version")
 	if err != nil || !regexp.MustCompile(`^1\.\d+\n$`).Match(version) {
-		t.Errorf(".go-version has %q (%v), want a version such as 1.26", version, err)
+		t.Errorf(".go-version has %q (%v), want a version such as 1.27", version, err)
 	}
 
 	workflows, _ := filepath.Glob("../../.github/workflows/*") // the pattern is valid

@@ -3,9 +3,8 @@ package jsonstream
 import (
 	"bytes"
 	"context"
+	"encoding/json/jsontext"
 	"fmt"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"trivet/internal/base/memory"
 )

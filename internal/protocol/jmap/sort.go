@@ -2,10 +2,9 @@ package jmap
 
 import (
 	"cmp"
+	strict "encoding/json/v2"
 	"slices"
 	"strings"
-
-	strict "github.com/go-json-experiment/json"
 
 	"trivet/storage/message"
 )

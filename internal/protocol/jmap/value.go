@@ -3,6 +3,7 @@ package jmap
 import (
 	"cmp"
 	"encoding/json"
+	strict "encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,8 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	strict "github.com/go-json-experiment/json"
 
 	"trivet/internal/base/jsonstream"
 )
