@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"trivet/internal/base/unicode15"
 	"trivet/internal/spam/junkmove"
 	"trivet/storage"
 )
@@ -70,7 +71,7 @@ func validName(name string) string {
 		}
 		return r
 	}, name)
-	levels := strings.SplitN(norm.NFC.String(name), storage.Delimiter, storage.MaxMailboxLevels)
+	levels := strings.SplitN(unicode15.Normalize(norm.NFC, name), storage.Delimiter, storage.MaxMailboxLevels)
 	for i, level := range levels {
 		levels[i] = cmp.Or(strings.ReplaceAll(level, storage.Delimiter, "_"), "_")
 	}
@@ -149,7 +150,7 @@ func (im *importing) chooseTargets(boxes []*Mailbox) {
 // noteName explains a target that is neither the name at the source nor its counterpart here.
 func (im *importing) noteName(box *Mailbox) {
 	plain := func(name string) bool {
-		return strings.EqualFold(box.target, norm.NFC.String(im.belowInto(name)))
+		return strings.EqualFold(box.target, unicode15.Normalize(norm.NFC, im.belowInto(name)))
 	}
 	switch counterpart := cmp.Or(im.tree.uses[box.Use], box.Name); {
 	case box.original == "" && plain(counterpart):

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"trivet/imap/migrate"
+	"trivet/internal/base/unicode15"
 	"trivet/storage"
 )
 
@@ -57,7 +58,7 @@ func readMail(ctx context.Context, e *excerpt, a storage.Account, live []storage
 
 // keepFolder drops all but the folder that has or had a name, and its subfolders.
 func (s *stateMail) keepFolder(name string) error {
-	name = norm.NFC.String(strings.TrimSuffix(name, storage.Delimiter))
+	name = unicode15.Normalize(norm.NFC, strings.TrimSuffix(name, storage.Delimiter))
 	if strings.EqualFold(name, storage.Inbox) {
 		name = storage.Inbox
 	}

@@ -8,9 +8,9 @@ import (
 	"hash/crc32"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
+	"trivet/internal/base/unicode15"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -21,8 +21,8 @@ func ofText(f func(string) string) Function {
 }
 
 var texts = map[string]Function{
-	"upper":         ofText(strings.ToUpper),
-	"lower":         ofText(strings.ToLower),
+	"upper":         ofText(unicode15.Upper),
+	"lower":         ofText(unicode15.Lower),
 	"initcap":       ofText(initcap),
 	"reverse":       ofText(reverse),
 	"quote_ident":   ofText(syntax.Identifier),
@@ -50,11 +50,11 @@ var texts = map[string]Function{
 func initcap(s string) string {
 	within := false
 	return strings.Map(func(r rune) rune {
-		r = unicode.ToLower(r)
+		r = unicode15.ToLower(r)
 		if !within {
-			r = unicode.ToUpper(r)
+			r = unicode15.ToUpper(r)
 		}
-		within = unicode.IsLetter(r) || unicode.IsDigit(r)
+		within = unicode15.IsLetterOrDigit(r)
 		return r
 	}, s)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/unicode15"
 	"trivet/internal/pgsql/decimal"
 )
 
@@ -83,7 +84,7 @@ func comparePadded(a, b string) int {
 }
 
 func compareFolded(a, b string) int {
-	return strings.Compare(strings.ToLower(a), strings.ToLower(b))
+	return strings.Compare(unicode15.Lower(a), unicode15.Lower(b))
 }
 
 func compareSpans(a, b string) int {

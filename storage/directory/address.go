@@ -9,6 +9,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"trivet/internal/base/printable"
+	"trivet/internal/base/unicode15"
 	"trivet/storage/engine"
 )
 
@@ -81,7 +82,7 @@ func splitAddress(
 	if domain, err = canonicalDomain(address[i+1:]); err != nil {
 		return "", "", err
 	}
-	return strings.ToLower(norm.NFC.String(unquoteLocal(address[:i]))), domain, nil
+	return unicode15.Lower(unicode15.Normalize(norm.NFC, unquoteLocal(address[:i]))), domain, nil
 }
 
 // Canonical returns the result of [CanonicalAddress] as one string.

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/unicode15"
 	"trivet/internal/mail/mailindex/changelog"
 	"trivet/internal/mail/mailindex/thread"
 	"trivet/storage/engine"
@@ -30,7 +31,7 @@ func CanonicalMailbox(name string) (string, error) {
 	if !utf8.ValidString(name) {
 		return "", engine.Fail(op, engine.KindInvalid, "the name is not valid UTF-8")
 	}
-	name = norm.NFC.String(strings.TrimSuffix(name, Delimiter))
+	name = unicode15.Normalize(norm.NFC, strings.TrimSuffix(name, Delimiter))
 	if name == "" || len(name) > MaxMailboxName {
 		return "",
 			engine.Fail(op, engine.KindInvalid,

@@ -6,12 +6,12 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 
 	"trivet/internal/base/textutil"
+	"trivet/internal/base/unicode15"
 )
 
 // Text is compared much as by i;unicode-casemap (RFC 5051, required by RFC 9051, 6.4.4): decomposed
@@ -21,7 +21,7 @@ import (
 // Fold returns s decomposed and case-folded, for comparison.
 func Fold(s string) string {
 	if !textutil.IsASCII(s) {
-		return strings.Map(foldRune, norm.NFKD.String(s))
+		return strings.Map(foldRune, unicode15.Normalize(norm.NFKD, s))
 	}
 	return strings.ToLower(s)
 }
@@ -30,12 +30,12 @@ func Fold(s string) string {
 // case, so that "_" and "[" sort after the letters.
 func Collate(s string) string {
 	if !textutil.IsASCII(s) {
-		return norm.NFKD.String(strings.Map(unicode.ToTitle, s))
+		return unicode15.Normalize(norm.NFKD, strings.Map(unicode15.ToTitle, s))
 	}
 	return strings.ToUpper(s)
 }
 
-func foldRune(r rune) rune { return unicode.ToLower(unicode.ToTitle(r)) }
+func foldRune(r rune) rune { return unicode15.ToLower(unicode15.ToTitle(r)) }
 
 // AppendFolded appends the [Fold] form of src.
 func AppendFolded(dst, src []byte) []byte {

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"trivet/internal/base/lazyregexp"
+	"trivet/internal/base/unicode15"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 )
@@ -21,7 +22,7 @@ var patterns = []entry{
 		func(a Args) any { return like(a.text(0), a.text(1), a.escape(2)) }),
 	define(`ilike ~~*(text, text, text='\') bool; ilike ~~*(bpchar, text, text='\') bool;`+
 		`like ~~(citext, text, text='\') bool`, func(a Args) any {
-		return like(strings.ToLower(a.text(0)), strings.ToLower(a.text(1)), a.escape(2))
+		return like(unicode15.Lower(a.text(0)), unicode15.Lower(a.text(1)), a.escape(2))
 	}),
 	inline("like ~~(bytea, bytea) bool", `pg_like_text_text_text($1, $2, '\')`),
 	inline(`:similar(text, text, text='\') bool`,

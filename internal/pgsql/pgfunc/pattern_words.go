@@ -4,10 +4,10 @@ import (
 	resyntax "regexp/syntax"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"trivet/internal/base/lazyregexp"
+	"trivet/internal/base/unicode15"
 )
 
 // Package regexp knows only ASCII words, cannot tell their beginnings from their ends, and does not count its
@@ -43,7 +43,7 @@ func translateExactly(part string) string {
 	return translatePart(part)
 }
 
-func isWordRune(r rune) bool { return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) }
+func isWordRune(r rune) bool { return r == '_' || unicode15.IsLetterOrDigit(r) }
 
 // machine simulates a program's threads in step, so its time is linear in the text.
 type machine struct {

@@ -4,9 +4,10 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"strings"
-	"unicode"
 
 	"github.com/agnivade/levenshtein"
+
+	"trivet/internal/base/unicode15"
 )
 
 // maxCompared limits the bytes of the texts whose similarity is measured.
@@ -37,8 +38,8 @@ var similarities = []entry{
 func trigrams(text string) map[[3]rune]bool {
 	bound(len(text), maxCompared)
 	all := map[[3]rune]bool{}
-	for word := range strings.FieldsFuncSeq(strings.ToLower(text), func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r)
+	for word := range strings.FieldsFuncSeq(unicode15.Lower(text), func(r rune) bool {
+		return !unicode15.IsLetterOrDigit(r)
 	}) {
 		last := [3]rune{' ', ' ', ' '}
 		for _, r := range word + " " {

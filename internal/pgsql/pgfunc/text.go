@@ -9,6 +9,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"trivet/internal/base/lazyregexp"
+	"trivet/internal/base/unicode15"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
@@ -251,7 +252,7 @@ func normalize(a Args) any {
 	if !ok {
 		fail("22023", "invalid normalization form: %.20s", a.text(1))
 	}
-	return form.String(a.text(0))
+	return unicode15.Normalize(form, a.text(0))
 }
 
 // plainLetters replaces the characters that have no decomposition.

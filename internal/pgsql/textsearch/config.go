@@ -26,6 +26,7 @@ import (
 	"github.com/blevesearch/snowballstem/swedish"
 	"github.com/blevesearch/snowballstem/turkish"
 
+	"trivet/internal/base/unicode15"
 	"trivet/pgsql"
 )
 
@@ -91,7 +92,7 @@ func (c *Config) lexeme(t token) (lexeme string, counts bool) {
 	if t.kind < word || len(t.text) > maxLexeme {
 		return "", false
 	}
-	lexeme = strings.ToLower(t.text)
+	lexeme = unicode15.Lower(t.text)
 	if c.stem == nil || t.kind > compound || len(lexeme) > longestStemmed {
 		return lexeme, true
 	}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"trivet/internal/base/unicode15"
 )
 
 // kind is the class of a token. It merges those of PostgreSQL's parser that no caller tells apart.
@@ -85,12 +87,11 @@ func isASCIIAlnum(r rune) bool { return isASCII(r) || isDigit(r) }
 func isAlnum(r rune) bool      { return isLetter(r) || isDigit(r) }
 
 func isLetter(r rune) bool {
-	return isASCII(r) || r >= utf8.RuneSelf &&
-		unicode.In(r, unicode.L, unicode.Nd, unicode.Nl, unicode.Other_Alphabetic)
+	return isASCII(r) || r >= utf8.RuneSelf && (unicode15.IsLetterOrDigit(r) || unicode15.IsAlphabetic(r))
 }
 
 // inWord reports whether r continues a word.
-func inWord(r rune) bool { return isAlnum(r) || r >= utf8.RuneSelf && unicode.IsMark(r) }
+func inWord(r rune) bool { return isAlnum(r) || r >= utf8.RuneSelf && unicode15.IsMark(r) }
 
 func among(r rune, set string) bool { return r > 0 && strings.ContainsRune(set, r) }
 
