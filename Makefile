@@ -49,7 +49,7 @@ lint: vet ## gofmt, go vet, staticcheck, and the checks of JavaScript and workfl
 	staticcheck=$$($(GO) tool -n staticcheck) && cd packaging && $$staticcheck
 
 vuln: check-go ## look for known vulnerabilities in Go and the dependencies; needs the network
-	$(TOOL) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
+	$(TOOL) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
 install: ## after build: install the binary below PREFIX, with a systemd service and its user
 	install -Dm755 bin/trivet $(DESTDIR)$(PREFIX)/bin/trivet

@@ -199,17 +199,15 @@ hono: build ## run Hono's examples as applications: HONO_EXAMPLES=checkout of ho
 	TRIVET_HONO_EXAMPLES='$(call copy,HONO_EXAMPLES,a checkout of honojs/examples)' $(LONG) '^TestAppHonoExamples$$' ./test/apps
 
 STARTERS ?= $(HOME)/.cache/trivet-test/starters
-starters: build ## deploy frameworks' starter projects; needs Node 22: TEMPLATES=checkout of cloudflare/templates
+starters: build ## deploy frameworks' starter projects: TEMPLATES=checkout of cloudflare/templates
 	test/apps/testdata/starters/create '$(STARTERS)' '$(call copy,TEMPLATES,a checkout of cloudflare/templates)'
 	TRIVET_STARTERS='$(STARTERS)' $(LONG) '^TestStarters$$' ./test/apps
 
-packages workerd: export PATH := $(CURDIR)/bin/tools/node22/bin:$(PATH)
-
-packages: build ## compare uses of popular npm packages in workerd and as applications; needs Node 22
+packages: build ## compare uses of popular npm packages in workerd and as applications
 	$(NPM_INSTALL) bin/packages wrangler@4.173.1 $$(cat test/apps/testdata/packages/chosen.txt test/apps/testdata/packages/further.txt)
 	TRIVET_PACKAGES=$(CURDIR)/bin/packages $(LONG) $(DEFERRED_HERE) $(LOOPBACK_ONLY)
 
-workerd: build ## compare Workers projects with wrangler dev; needs Node 22: PROJECTS=absolute paths of others, joined by colons
+workerd: build ## compare Workers projects with wrangler dev: PROJECTS=absolute paths of others, joined by colons
 	$(NPM_INSTALL) bin/wrangler wrangler@4.173.1
 	TRIVET_PROJECTS='$(PROJECTS)' TRIVET_WRANGLER=$(CURDIR)/bin/wrangler/node_modules/.bin/wrangler \
 	  $(LONG) '^TestBesideWorkerd$$' ./test/apps $(LOOPBACK_ONLY)

@@ -32,5 +32,8 @@ jobs:
           go-version-file: .github/.go-version
           check-latest: true
           cache: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run

@@ -15,7 +15,7 @@ import (
 	"trivet/test/internal/harness"
 )
 
-const scriptTools = "@biomejs/biome@2.6.11 typescript@7.1.2"
+const scriptTools = "@biomejs/biome@2.6.13 typescript@7.1.2"
 
 // Scripts are formatted and pass the linter, and those outside testdata pass the type check.
 // biome.json excludes the scripts that are older than this test.

@@ -38,7 +38,6 @@ var debianPackages = map[string]string{
 	"mbsync":                "isync",
 	"mkfs.ext4":             "e2fsprogs",
 	"named-checkzone":       "bind9-utils",
-	"node":                  "nodejs",
 	"offlineimap":           "offlineimap3",
 	"pgbench":               "postgresql",
 	"promtool":              "prometheus",
@@ -55,8 +54,10 @@ var debianPackages = map[string]string{
 // otherSources says how to get the programs that Debian does not have.
 var otherSources = map[string]string{
 	"actionlint": "go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12",
+	"node":       "install Node.js 26",
+	"npm":        "install Node.js 26",
 	"rqlited":    "set TRIVET_BENCH_RQLITED to rqlite's server",
-	"versitygw":  "go install github.com/versity/versitygw/cmd/versitygw@v1.8.0",
+	"versitygw":  "go install github.com/versity/versitygw/cmd/versitygw@v1.12.0",
 }
 
 // Missing skips the test because it lacks what; remedy says how to provide it.

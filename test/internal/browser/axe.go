@@ -14,7 +14,7 @@ import (
 )
 
 // axe is the version of the accessibility checker.
-const axe = "axe-core@4.14.1"
+const axe = "axe-core@4.14.2"
 
 // Checker is the script of axe-core.
 func Checker(t *testing.T) string {

@@ -3,13 +3,11 @@
 // browser, and then answers one question for each line of its input.
 // Arguments: the directory with node_modules, the URL of the server.
 import assert from "node:assert/strict";
-import { webcrypto } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { createInterface } from "node:readline";
 
 const [modules, url] = process.argv.slice(2);
-if (!globalThis.crypto) Object.assign(globalThis, { crypto: webcrypto }); // Node 18
 const sdk = `${modules}/node_modules/@modelcontextprotocol/sdk/dist/esm/client`;
 const { Client } = await import(`${sdk}/index.js`);
 const { UnauthorizedError } = await import(`${sdk}/auth.js`);

@@ -2,12 +2,10 @@
 // A mail program on oauth4webapi. It prints the URL for its user's browser.
 // Arguments: the directory with node_modules, the URL of a protected resource, the user.
 import assert from "node:assert/strict";
-import { webcrypto } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 
 const [modules, resource, user] = process.argv.slice(2);
-if (!globalThis.crypto) Object.assign(globalThis, { crypto: webcrypto }); // Node 18
 const oauth = await import(`${modules}/node_modules/oauth4webapi/build/index.js`);
 const options = { [oauth.allowInsecureRequests]: true, algorithm: "oauth2" };
 const target = new URL(resource);
