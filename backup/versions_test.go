@@ -10,11 +10,11 @@ import (
 
 func TestExpiryOfVersions(t *testing.T) {
 	for rule, days := range map[string]int{
-		"<Status>Enabled</Status>":                                                         30,
+		"<Status>Enabled</Status>": 30,
 		"<Status>Enabled</Status><Filter><Prefix>mail/</Prefix></Filter>":                  30,
 		"<Status>Enabled</Status><Filter><Prefix>mail/log/</Prefix></Filter>":              0,
 		"<Status>Enabled</Status><Filter><Tag><Key>a</Key><Value>b</Value></Tag></Filter>": 0,
-		"<Status>Disabled</Status>":                                                        0,
+		"<Status>Disabled</Status>": 0,
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Query().Has("versioning") {

@@ -6,10 +6,10 @@ import (
 )
 
 var lists = map[string]string{
-	" ,; ":                                   "",
-	`"Smith; A" <a@x>, o'neil@x`:             "Smith; A<a@x><o'neil@x>",
-	"team: a@x, b@x;":                        "<a@x><b@x>",
-	"a@x <a@x>, b@x<mailto:b@x>":             "<a@x><b@x>",
+	" ,; ":                       "",
+	`"Smith; A" <a@x>, o'neil@x`: "Smith; A<a@x><o'neil@x>",
+	"team: a@x, b@x;":            "<a@x><b@x>",
+	"a@x <a@x>, b@x<mailto:b@x>": "<a@x><b@x>",
 	"Müller, Jörg (IT) <a@x>; Li, B. <b@x>;": "Müller, Jörg (IT)<a@x>Li, B.<b@x>",
 	"'a@x'; 'Bo' <b@x>; Cy [mailto:c@x]":     "<a@x>Bo<b@x>Cy<c@x>",
 	"'a@x'":                                  "<a@x>",

@@ -23,7 +23,7 @@ var jsonSamples = map[string]string{
 	`{"a": 1, "a": 2}`:                                                 "duplicate",
 	`[1, 2]`:                                                           "record 1: it is no object",
 	`[]`:                                                               "names no column",
-	`{"a": 1} {"error": {"message": "timeout", "sqlstate": "57014"}}`: "the export has failed",
+	`{"a": 1} {"error": {"message": "timeout", "sqlstate": "57014"}}`:  "the export has failed",
 }
 
 func TestJSON(t *testing.T) {

@@ -86,25 +86,25 @@ func sample() (*Message, []leaf) {
 		"Content-Transfer-Encoding: base64\r\n\r\nYTti\r\n"
 	large := strings.Repeat("0123456789", 10_000)
 	return &Message{
-			From:    mail.Address{Name: "Müller, Jörg", Address: "jorg@example.org"},
-			To:      []mail.Address{{Name: `Ann "A." Lee`, Address: "ann lee@example.com"}},
-			Subject: strings.Repeat("Grüße aus 東京 ", 9) + "!",
-			Date:    time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC),
-			ID:      "<1@example.org>",
-			Body: Mixed(
-				Alternative(Text("a=b \nü"),
-					Related(HTML("<p>ü"), Inline("1@x", "image/png", Data([]byte("png")))),
-					Calendar("REPLY", []byte("BEGIN:VCALENDAR\r\n"))),
-				Attachment("Übersicht; 1.pdf", "application/pdf", Data([]byte(large))),
-				Stored(io.NewSectionReader(strings.NewReader(stored), 0, int64(len(stored))))),
-		}, []leaf{
-			{"mixed alternative text/plain", "", "a=b \r\nü\r\n"},
-			{"mixed alternative related text/html", "", "<p>ü\r\n"},
-			{"mixed alternative related image/png", "", "png"},
-			{"mixed alternative text/calendar", "", "BEGIN:VCALENDAR\r\n"},
-			{"mixed application/pdf", "Übersicht; 1.pdf", large},
-			{"mixed text/csv", "", "a;b"},
-		}
+		From:    mail.Address{Name: "Müller, Jörg", Address: "jorg@example.org"},
+		To:      []mail.Address{{Name: `Ann "A." Lee`, Address: "ann lee@example.com"}},
+		Subject: strings.Repeat("Grüße aus 東京 ", 9) + "!",
+		Date:    time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC),
+		ID:      "<1@example.org>",
+		Body: Mixed(
+			Alternative(Text("a=b \nü"),
+				Related(HTML("<p>ü"), Inline("1@x", "image/png", Data([]byte("png")))),
+				Calendar("REPLY", []byte("BEGIN:VCALENDAR\r\n"))),
+			Attachment("Übersicht; 1.pdf", "application/pdf", Data([]byte(large))),
+			Stored(io.NewSectionReader(strings.NewReader(stored), 0, int64(len(stored))))),
+	}, []leaf{
+		{"mixed alternative text/plain", "", "a=b \r\nü\r\n"},
+		{"mixed alternative related text/html", "", "<p>ü\r\n"},
+		{"mixed alternative related image/png", "", "png"},
+		{"mixed alternative text/calendar", "", "BEGIN:VCALENDAR\r\n"},
+		{"mixed application/pdf", "Übersicht; 1.pdf", large},
+		{"mixed text/csv", "", "a;b"},
+	}
 }
 
 func TestStandardLibraryReadsItBack(t *testing.T) {

@@ -42,8 +42,8 @@ func TestReplyTextKeepsOwnWords(t *testing.T) {
 	for header, text := range map[string]string{
 		"Subject: Stool\n":                         "Look.\n" + onMonday + "> 4711",
 		"Subject: FW: Stool\nIn-Reply-To: <1@x>\n": "Look.\n-----Original Message-----\n4711",
-		replyHeader:                                "Look.\n-- \nAnn\n---------- Forwarded message ---------\nFrom: a@example.org\nDate: 1 Dec\n\n4711",
-		"Subject: Re: Stool\n":                     onMonday + "> Which order? 4711",
+		replyHeader:            "Look.\n-- \nAnn\n---------- Forwarded message ---------\nFrom: a@example.org\nDate: 1 Dec\n\n4711",
+		"Subject: Re: Stool\n": onMonday + "> Which order? 4711",
 	} {
 		wantReplyText(t, header+"\n"+text, text)
 	}
