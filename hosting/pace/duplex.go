@@ -15,6 +15,9 @@ const drainTime = 5 * time.Second
 
 // EnableFullDuplex lets the handler read the body while it responds; net/http would discard 256 KiB of it.
 // It is called by [http.ResponseController].
+//
+// After Expect, net/http writes the response's header only between two reads of the body. An early response
+// therefore waits until the client sends more.
 func (e *Exchange) EnableFullDuplex() error {
 	if e.body == nil || e.request.ProtoMajor != 1 {
 		return nil

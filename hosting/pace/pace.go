@@ -52,7 +52,7 @@ func Begin(w http.ResponseWriter, r *http.Request) (*Exchange, *http.Request) {
 	e := &Exchange{ResponseWriter: w, request: r, moved: time.Now()}
 	if r.ContentLength != 0 {
 		r = r.WithContext(r.Context()) // copy: the server inspects the original's Body
-		e.body = &body{ReadCloser: r.Body, exchange: e}
+		e.body = &body{Reader: r.Body, exchange: e}
 		r.Body = e.body
 	}
 	return e, r
@@ -179,7 +179,7 @@ func (e *Exchange) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 }
 
 type body struct {
-	io.ReadCloser
+	io.Reader
 	exchange *Exchange
 	whole    atomic.Bool // it has been read to its end
 
@@ -199,13 +199,17 @@ func (b *body) Read(p []byte) (int, error) {
 		b.exchange.progress(true)
 		b.owed = readStep
 	}
-	n, err := b.ReadCloser.Read(p)
+	n, err := b.Reader.Read(p)
 	b.owed, b.done = b.owed-n, err != nil
 	if err == io.EOF {
 		b.whole.Store(true)
 	}
 	return n, err
 }
+
+// Close leaves the closing to the server. It would wait for a read by another goroutine, and so hold back a
+// refusal while the client pauses its upload.
+func (b *body) Close() error { return nil }
 
 // Tunnel wraps a connection so that it times out only when idle in both directions.
 func Tunnel(conn net.Conn) net.Conn { return &tunnel{conn, conn} }
