@@ -130,6 +130,28 @@ func TestCollectorsMustDiffer(t *testing.T) {
 	}
 }
 
+// By default net/http takes 500 fields, and HTTP/2 makes one of each cookie.
+func TestHeaderWithManyFieldsIsAccepted(t *testing.T) {
+	url := serve(t, Config{Ready: func() error { return nil }})
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url+"/healthz", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for range 2000 {
+		request.Header.Add("X-Field", "x")
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Errorf("status %d, want %v", response.StatusCode, http.StatusOK)
+	}
+}
+
 func TestOversizedHeaderIsRefused(t *testing.T) {
 	url := serve(t, Config{Ready: func() error { return nil }})
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url+"/healthz", nil)

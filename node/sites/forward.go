@@ -87,13 +87,14 @@ func newForwarder(s *Service) *forwarder {
 // ForwardProxy returns a server for a listener of the forward proxy.
 func (s *Service) ForwardProxy() *http.Server {
 	return &http.Server{
-		Handler:           s.forwarder.server,
-		ReadHeaderTimeout: web.ReadHeaderTimeout,
-		ReadTimeout:       web.ReadTimeout,
-		WriteTimeout:      web.WriteTimeout,
-		IdleTimeout:       web.IdleTimeout,
-		MaxHeaderBytes:    web.MaxHeaderBytes,
-		ErrorLog:          httplog.New(s.Log),
+		Handler:             s.forwarder.server,
+		ReadHeaderTimeout:   web.ReadHeaderTimeout,
+		ReadTimeout:         web.ReadTimeout,
+		WriteTimeout:        web.WriteTimeout,
+		IdleTimeout:         web.IdleTimeout,
+		MaxHeaderBytes:      web.MaxHeaderBytes,
+		MaxHeaderValueCount: web.MaxHeaderBytes, // only the size limits a header
+		ErrorLog:            httplog.New(s.Log),
 	}
 }
 
