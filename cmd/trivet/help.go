@@ -126,6 +126,6 @@ func settingsTopic() *cobra.Command {
 		Short: "All settings of a node",
 		Long: "Each setting is a key of node.toml in the data directory, and a flag of serve, " +
 			"start, setup,\n" +
-			"restore, demo and cluster join.\n\n" + flags.FlagUsages(),
+			"restore, demo and cluster join.\n\n" + flagUsages(flags),
 	}
 }

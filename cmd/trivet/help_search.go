@@ -88,7 +88,7 @@ func mentioning(group *cobra.Command, words []string) (found []*cobra.Command) {
 			continue
 		}
 
-		help := strings.ToLower(strings.Join([]string{cmd.Use, cmd.Short, cmd.Long, cmd.LocalFlags().FlagUsages()}, " "))
+		help := strings.ToLower(strings.Join([]string{cmd.Use, cmd.Short, cmd.Long, flagUsages(cmd.LocalFlags())}, " "))
 		if !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(help, word) }) {
 			found = append(found, cmd)
 		}

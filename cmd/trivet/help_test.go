@@ -179,3 +179,11 @@ func TestHelpSearchesTheManual(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpShowsSwitchesWithoutValues(t *testing.T) {
+	for _, topic := range []string{"account offboard", "node.toml"} {
+		if got := helpOf(t, strings.Fields(topic)...); strings.Contains(got, "true|false") || !strings.Contains(got, "  --") {
+			t.Errorf("the help of %s is\n%s\nwant flags, and none with true|false", topic, got)
+		}
+	}
+}

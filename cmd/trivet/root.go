@@ -182,6 +182,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	acceptGlossaryNames(root)
 	addShowCommands(c, root)
 	showExamples(root)
+	showSwitchesPlainly(root)
 	showFirstCommands(root)
 	root.SetHelpCommandGroupID("Checks")
 	searchUnknownTopics(root)
