@@ -14,10 +14,20 @@ func TestTextFunctionsKeepUnicode15(t *testing.T) {
 		A: SELECT chr(42955) ILIKE chr(612), 'É' ILIKE 'é' -> f t
 		A: SELECT normalize(chr(117974) || 'ﬁ', 'NFKC') = chr(117974) || 'fi' -> t
 		A: SELECT to_tsvector('simple', 'a' || chr(191472) || 'b' || chr(2199) || 'c ' || chr(867)) -> 'a':1 'b':2 'c':3
+		A: SELECT regexp_replace('王' || chr(191472) || '明', '\W', '', 'g'), chr(42955) ~* chr(612) -> 王明 f
+		A: SELECT to_jsonb(chr(191472)) @? '$ ? (@ like_regex "[[:alpha:]]")' -> f
 		A: CREATE EXTENSION pg_trgm
 		A: SELECT similarity('a' || chr(191472) || 'b', 'a b') -> 1
 		A: CREATE EXTENSION citext
 		A: CREATE TABLE word (spelling citext UNIQUE)
 		A: INSERT INTO word VALUES (chr(42955)), (chr(612)), ('É') -> INSERT 0 3
 		A: INSERT INTO word VALUES ('é') -> 23505`)
+}
+
+func TestPatternsOfAutoDialectKeepUnicode15(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+
+	interleave(t, f.sessions("auto", 1), `
+		A: SELECT regexp_replace('王' || chr(191472) || '明', '\W', '', 'g'), chr(42955) ~* chr(612) -> 王明 f`)
 }

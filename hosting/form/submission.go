@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"trivet/hosting/rules"
+	"trivet/internal/base/unicode15"
 )
 
 const (
@@ -157,7 +158,7 @@ func (s *Submission) check(f *rules.Form) error {
 // digest returns a hash that is the same for a repeated submission.
 func (s *Submission) digest() string {
 	h := sha256.New()
-	fmt.Fprintf(h, "%q %q", s.User, s.Fields)
+	h.Write(unicode15.Quotef("%q %q", s.User, s.Fields))
 	for _, f := range s.Files {
 		fmt.Fprintf(h, " %x", sha256.Sum256(f.Content))
 	}

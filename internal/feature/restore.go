@@ -5,8 +5,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/gob"
-	"fmt"
 
+	"trivet/internal/base/unicode15"
 	"trivet/storage"
 )
 
@@ -22,7 +22,7 @@ type Saved struct {
 
 // Sum returns a digest that is equal for equal items.
 func (i Item) Sum() []byte {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q%q%q", i.Name, i.Detail, i.Content))
+	sum := sha256.Sum256(unicode15.Quotef("%q%q%q", i.Name, i.Detail, i.Content))
 	return sum[:]
 }
 

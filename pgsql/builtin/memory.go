@@ -193,4 +193,4 @@ const stepSize = 512
 
 func likeState(a Args) int { return min(len(a.Text(1)), maxPattern) * 4 * stepSize }
 
-func matchState(pattern, flags string) int { return compile(pattern, flags, 0).Memory() }
+func matchState(pattern, flags string) int { return compile(pattern, flags, "").Memory() }

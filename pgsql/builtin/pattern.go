@@ -11,10 +11,10 @@ var patterns = map[string]Function{
 	"like":  {"text text text? -> bool", func(a Args) any { return like(a, "") }},
 	"ilike": {"text text text? -> bool", func(a Args) any { return like(a, "i") }},
 	"regexp_like": {"text text text? -> bool", func(a Args) any {
-		return compile(a.Text(1), a.Text(2), len(a.Text(0))).MatchString(a.Text(0))
+		return compile(a.Text(1), a.Text(2), a.Text(0)).MatchString(a.Text(0))
 	}},
 	"regexp_group": {"text text -> text", func(a Args) any { // substring(text FROM pattern)
-		found := compile(a.Text(1), "", len(a.Text(0))).FindStringSubmatch(a.Text(0))
+		found := compile(a.Text(1), "", a.Text(0)).FindStringSubmatch(a.Text(0))
 		if found == nil {
 			return nil
 		}
@@ -53,14 +53,14 @@ func UnicodeClasses(pattern string) string {
 // maxPattern limits the bytes of a regular expression.
 const maxPattern = 4000
 
-// compile compiles a pattern, and aborts if matching that many bytes would be too much work.
-func compile(pattern, flags string, bytes int) *pgfunc.Pattern {
+// compile compiles a pattern, and aborts if searching the text would be too much work.
+func compile(pattern, flags, text string) *pgfunc.Pattern {
 	bound(len(pattern), maxPattern)
 	pattern = "(?s)" + pattern
 	if strings.Contains(flags, "i") {
 		pattern = "(?i)" + pattern
 	}
-	return pgfunc.Compile(pattern, bytes)
+	return pgfunc.Compile(pattern, text)
 }
 
 func like(a Args, flags string) bool {
@@ -83,14 +83,14 @@ func like(a Args, flags string) bool {
 			escaped = false
 		}
 	}
-	return compile("^"+b.String()+"$", flags, len(a.Text(0))).MatchString(a.Text(0))
+	return compile("^"+b.String()+"$", flags, a.Text(0)).MatchString(a.Text(0))
 }
 
 // wholeMatch rewrites \0, which only this regexp_replace takes for the whole match.
 var wholeMatch = strings.NewReplacer(`\\`, `\\`, `\0`, `\&`)
 
 func regexpReplace(a Args) any {
-	pattern := compile(a.Text(1), a.Text(3), len(a.Text(0)))
+	pattern := compile(a.Text(1), a.Text(3), a.Text(0))
 	bound(len(a.Text(2)), maxPattern)
 	match := 1
 	if strings.Contains(a.Text(3), "g") {

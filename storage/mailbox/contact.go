@@ -9,6 +9,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/base/printable"
+	"trivet/internal/base/unicode15"
 	"trivet/storage/engine"
 )
 
@@ -50,7 +51,7 @@ func (s *Store) SetContacts(ctx context.Context, account int64, contacts []Addre
 	for _, c := range contacts {
 		switch {
 		case len(c.Address) > maxContactAddress || !strings.Contains(c.Address, "@") ||
-			c.Address != strings.ToLower(c.Address) || !utf8.ValidString(c.Address):
+			c.Address != unicode15.Lower(c.Address) || !utf8.ValidString(c.Address):
 			return engine.Fail("set contacts", engine.KindInvalid,
 				"use an address such as ann@example.org")
 		case len(c.Name) > MaxContactName || !printable.IsLine(c.Name):

@@ -4,8 +4,11 @@
 package unicode15
 
 import (
+	"fmt"
+	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 	"golang.org/x/text/unicode/rangetable"
@@ -81,4 +84,18 @@ func Normalize(form norm.Form, text string) string {
 		}
 	}
 	return out.String() + form.String(text[start:])
+}
+
+// Quotef is like [fmt.Appendf] for the input of a digest, whose texts must have the verb %q. That verb escapes the
+// characters that Go does not know, such as the emoji of a later version.
+func Quotef(format string, args ...any) []byte {
+	var out []byte
+	for _, r := range fmt.Sprintf(format, args...) {
+		if isLater(r) {
+			out = append(out, strings.Trim(strconv.QuoteRuneToASCII(r), "'")...)
+		} else {
+			out = utf8.AppendRune(out, r)
+		}
+	}
+	return out
 }

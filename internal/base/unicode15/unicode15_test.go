@@ -31,6 +31,7 @@ func TestEveryCharacterIsAsInUnicode15(t *testing.T) {
 		{"IsLetterOrDigit", flag(IsLetterOrDigit), 0x5d3c8ec5},
 		{"IsMark", flag(IsMark), 0x3efb7bfa},
 		{"IsAlphabetic", flag(IsAlphabetic), 0x9669737d},
+		{"Quotef", func(r rune) string { return string(Quotef("%q", string(r))) }, 0x57189267},
 		{"NFC", normalized(norm.NFC), 0xd93731d4},
 		{"NFD", normalized(norm.NFD), 0xd43fb233},
 		{"NFKC", normalized(norm.NFKC), 0x53a64823},

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"strings"
 
+	"trivet/internal/base/unicode15"
 	"trivet/internal/feature/sqlmail/state"
 	"trivet/storage"
 )
@@ -56,7 +57,7 @@ func (s *Service) FormRow(ctx context.Context, database int64, f Form, m Message
 func (s *Service) signForm(ctx context.Context, database int64, r row, described string) (string, error) {
 	key, err := s.cfg.FormKey(ctx)
 	mac := hmac.New(sha256.New, key)
-	fmt.Fprintf(mac, "%d %q", database, []string{r.token, described, r.Sender, r.Recipient, r.Cc, r.Bcc})
+	mac.Write(unicode15.Quotef("%d %q", database, []string{r.token, described, r.Sender, r.Recipient, r.Cc, r.Bcc}))
 	return fmt.Sprintf("%x", mac.Sum(nil)[:16]), err
 }
 

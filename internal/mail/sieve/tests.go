@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/internal/base/textutil"
+	"trivet/internal/base/unicode15"
 )
 
 func constantTest(c *call) test {
@@ -150,7 +151,7 @@ func interval(n int64, unit time.Duration) time.Duration {
 
 // Digest returns a short key for a sequence of strings, which does not reveal them.
 func Digest(parts ...string) string {
-	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendf(nil, "%q", parts)))
+	return fmt.Sprintf("%.16x", sha256.Sum256(unicode15.Quotef("%q", parts)))
 }
 
 // duplicateTest compiles duplicate (RFC 7352).

@@ -121,12 +121,12 @@ func (p *pathParser) likeRegex(x pathExpr) pathExpr {
 	if !strings.Contains(flags, "s") {
 		options += "p"
 	}
-	pattern := Args{nil, source, options}.pattern(2, 0)
+	pattern := Args{nil, source, options}.pattern(2, "")
 	x = x.then(func(s pathScope, d document, emit func(document)) {
 		s.spend(pattern.Cost * len(d))
 		emit(d)
 	})
-	return anyPair(x, constantPath(`""`), ofStrings(func(text, _ string) bool { return pattern.MatchString(text) }))
+	return anyPair(x, constantPath(`""`), ofStrings(func(text, _ string) bool { return pattern.forText(text).MatchString(text) }))
 }
 
 func (p *pathParser) unary() pathTerm {

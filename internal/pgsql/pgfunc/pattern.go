@@ -8,6 +8,7 @@ import (
 	resyntax "regexp/syntax"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"unicode/utf8"
 
@@ -102,9 +103,9 @@ func searching(signature string, flags int, call func(Args, *Pattern) any) entry
 		if !global && strings.Contains(a.text(flags), "g") {
 			fail("22023", `this function does not support the "global" option`)
 		}
-		return call(a, a.pattern(flags, len(a.text(0))))
+		return call(a, a.pattern(flags, a.text(0)))
 	}).needs(func(a Args) int {
-		p, size := a.pattern(flags, 0), len(a.text(0))
+		p, size := a.pattern(flags, ""), len(a.text(0))
 		held, matches := 1, 1
 		if many {
 			held, matches = p.quickMatches(size), size+1
@@ -135,11 +136,11 @@ var (
 	lazy = lazyregexp.New(`[*+?}]\?`)
 )
 
-// pattern compiles argument 1, a regular expression of PostgreSQL, to search so many bytes.
-func (a Args) pattern(flags, bytes int) *Pattern {
+// pattern compiles argument 1, a regular expression of PostgreSQL, to search a text.
+func (a Args) pattern(flags int, text string) *Pattern {
 	source, options := a.text(1), a.text(flags)
 	bound(len(source), maxFormat)
-	return cached(options+"\x00"+source, bytes, func() translated {
+	return cached(options+"\x00"+source, text, func() translated {
 		source, exact := strings.CutPrefix(source, ExactWords)
 		mode := "(?s)"
 		for _, flag := range options {
@@ -185,10 +186,20 @@ type Pattern struct {
 	Cost    int // work per input byte
 	key     string
 	machine *machine
+
+	inUnicode15 func() *Pattern
 }
 
 // Memory returns the bytes that the matcher needs.
 func (p *Pattern) Memory() int { return 512 * p.Cost }
+
+// forText returns a pattern that searches a text as by Unicode 15, because indexes store the results.
+func (p *Pattern) forText(text string) *Pattern {
+	if unicode15.NeedsPattern(text) {
+		return p.inUnicode15()
+	}
+	return p
+}
 
 // maxProgram limits the instructions of a regular expression.
 const maxProgram = 20_000
@@ -196,34 +207,45 @@ const maxProgram = 20_000
 // recent caches compiled patterns by hash, because a statement uses the same pattern for each row.
 var recent [32]atomic.Pointer[Pattern]
 
-// Compile compiles a regular expression in Go's syntax, and aborts if matching so many bytes would
+// Compile compiles a regular expression in Go's syntax, and aborts if searching the text would
 // be too much work.
-func Compile(source string, bytes int) *Pattern {
-	return cached(source, bytes, func() translated { return translated{source: source} })
+func Compile(source, text string) *Pattern {
+	return cached(source, text, func() translated { return translated{source: source} })
 }
 
-func cached(key string, bytes int, translate func() translated) *Pattern {
+func cached(key, text string, translate func() translated) *Pattern {
 	slot := &recent[crc32.ChecksumIEEE([]byte(key))%uint32(len(recent))]
 	p := slot.Load()
 	if p == nil || p.key != key {
-		t := translate()
-		tree, err := resyntax.Parse(t.source, resyntax.Perl)
-		if err != nil {
-			fail("2201B", "invalid regular expression: %v", err)
-		}
-		bound(repeated(tree), maxProgram) // before the repeats are expanded
-		program := pgsql.Must(resyntax.Compile(tree.Simplify()))
-		size := len(program.Inst)
-		bound(size, maxProgram)
-		// Each step may copy the positions of all groups.
-		p = &Pattern{Regexp: pgsql.Must(regexp.Compile(t.source)), Cost: size * (1 + tree.MaxCap()/16), key: key}
-		p.machine = &machine{program, p.NumSubexp() + 1, t.longest, t.exactWords}
-		if t.longest {
-			p.Longest()
-		}
+		p = translate().compile()
+		p.key = key
 		slot.Store(p)
 	}
-	bound(p.Cost*bytes, maxWork)
+
+	p = p.forText(text)
+	bound(p.Cost*len(text), maxWork)
+	return p
+}
+
+func (t translated) compile() *Pattern {
+	tree, err := resyntax.Parse(t.source, resyntax.Perl)
+	if err != nil {
+		fail("2201B", "invalid regular expression: %v", err)
+	}
+	bound(repeated(tree), maxProgram) // before the repeats are expanded
+	program := pgsql.Must(resyntax.Compile(tree.Simplify()))
+	size := len(program.Inst)
+	bound(size, maxProgram)
+
+	// Each step may copy the positions of all groups.
+	p := &Pattern{Regexp: pgsql.Must(regexp.Compile(t.source)), Cost: size * (1 + tree.MaxCap()/16)}
+	p.machine = &machine{program, p.NumSubexp() + 1, t.longest, t.exactWords}
+	if t.longest {
+		p.Longest()
+	}
+	p.inUnicode15 = sync.OnceValue(func() *Pattern {
+		return translated{unicode15.Pattern(t.source), t.longest, t.exactWords}.compile()
+	})
 	return p
 }
 

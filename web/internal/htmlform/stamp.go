@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/html"
+
+	"trivet/internal/base/unicode15"
 )
 
 // stampField is the name of the hidden field that holds a form's stamp.
@@ -42,7 +44,7 @@ func (s Stamp) has(field *Field, values []string) bool {
 func digest(name string, values ...string) string {
 	h := sha256.New()
 	for _, text := range append([]string{name}, values...) {
-		fmt.Fprintf(h, "%q", normal(text))
+		h.Write(unicode15.Quotef("%q", normal(text)))
 	}
 	return hex.EncodeToString(h.Sum(nil)[:6])
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"trivet/internal/base/unicode15"
 	"trivet/storage/message"
 )
 
@@ -36,7 +37,7 @@ func (f form) parse(field message.Field, charset string) any {
 // only the encoded words that white space delimits.
 func decodeText(value string) string {
 	if !strings.Contains(value, "=?") {
-		return norm.NFC.String(value)
+		return unicode15.Normalize(norm.NFC, value)
 	}
 	var out strings.Builder
 	var run []byte // of adjacent words in one charset, which may split a character
@@ -61,7 +62,7 @@ func decodeText(value string) string {
 		run, runCharset = append(run, data...), charset
 	}
 	flush()
-	return norm.NFC.String(out.String())
+	return unicode15.Normalize(norm.NFC, out.String())
 }
 
 func cutWord(text string) (space, word, rest string) {
