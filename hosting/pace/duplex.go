@@ -2,6 +2,7 @@ package pace
 
 import (
 	"net/http"
+	"reflect"
 	"strings"
 	"time"
 
@@ -15,9 +16,6 @@ const drainTime = 5 * time.Second
 
 // EnableFullDuplex lets the handler read the body while it responds; net/http would discard 256 KiB of it.
 // It is called by [http.ResponseController].
-//
-// After Expect, net/http writes the response's header only between two reads of the body. An early response
-// therefore waits until the client sends more.
 func (e *Exchange) EnableFullDuplex() error {
 	if e.body == nil || e.request.ProtoMajor != 1 {
 		return nil
@@ -26,8 +24,35 @@ func (e *Exchange) EnableFullDuplex() error {
 	e.duplex = true
 	if e.request.ProtoAtLeast(1, 1) && strings.EqualFold(e.request.Header.Get("Expect"), "100-continue") {
 		e.ResponseWriter.WriteHeader(http.StatusContinue) // the first read might come after the response's header
+		forgetExpect(e.serversWriter())
 	}
 	return e.controller().EnableFullDuplex()
+}
+
+// forgetExpect makes net/http treat a request whose Expect is answered like one without. Otherwise Go 1.27 takes
+// the body's lock to write the response's header, so that a 413 waits for as long as the client pauses its upload.
+// No method does this, so it clears a private field. TestRelayAnswersExpectItself fails if a later Go needs more.
+func forgetExpect(w http.ResponseWriter) {
+	response := reflect.Indirect(reflect.ValueOf(w))
+	if response.Kind() != reflect.Struct {
+		return
+	}
+
+	if field := response.FieldByName("ecReader"); field.CanAddr() {
+		reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().SetZero()
+	}
+}
+
+// serversWriter returns the writer below all wrappers.
+func (e *Exchange) serversWriter() http.ResponseWriter {
+	w := e.ResponseWriter
+	for {
+		wrapper, is := w.(interface{ Unwrap() http.ResponseWriter })
+		if !is {
+			return w
+		}
+		w = wrapper.Unwrap()
+	}
 }
 
 // closeIfUnread ends the connection after a response that begins before the body's end. What is left of the
@@ -39,15 +64,7 @@ func (e *Exchange) closeIfUnread() {
 
 	// Only after an exceeded limit does net/http wait before it closes. Otherwise a client that is still
 	// sending gets a reset in place of the response.
-	w := e.ResponseWriter
-	for {
-		wrapper, is := w.(interface{ Unwrap() http.ResponseWriter })
-		if !is {
-			break
-		}
-		w = wrapper.Unwrap()
-	}
-	_, _ = http.MaxBytesReader(w, oneByte{}, 0).Read(make([]byte, 1))
+	_, _ = http.MaxBytesReader(e.serversWriter(), oneByte{}, 0).Read(make([]byte, 1))
 	e.Header().Set("Connection", "close")
 }
 

@@ -100,10 +100,8 @@ func TestLateAnswerKeepsConnection(t *testing.T) {
 }
 
 func TestRelayAnswersExpectItself(t *testing.T) {
-	answered := make(chan struct{})
 	client, answers := relayTo(t, func(conn net.Conn, r *http.Request) {
 		fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\nExpect=%s ", r.Header.Get("Expect"))
-		close(answered)
 		io.Copy(conn, r.Body)
 	})
 	io.WriteString(client, "POST http://a.test/ HTTP/1.1\r\nHost: a.test\r\nContent-Length: 4\r\nExpect: 100-continue\r\n\r\n")
@@ -111,12 +109,11 @@ func TestRelayAnswersExpectItself(t *testing.T) {
 		t.Fatalf("got %v, %v; want 100", response, err)
 	}
 
-	<-answered
-	io.WriteString(client, "body")
 	response, err := http.ReadResponse(answers, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+	io.WriteString(client, "body")
 	if got, err := io.ReadAll(response.Body); string(got) != "Expect= body" || err != nil {
 		t.Errorf("got %q, %v; want the body and no Expect", got, err)
 	}
