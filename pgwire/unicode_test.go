@@ -16,6 +16,7 @@ func TestTextFunctionsKeepUnicode15(t *testing.T) {
 		A: SELECT to_tsvector('simple', 'a' || chr(191472) || 'b' || chr(2199) || 'c ' || chr(867)) -> 'a':1 'b':2 'c':3
 		A: SELECT regexp_replace('王' || chr(191472) || '明', '\W', '', 'g'), chr(42955) ~* chr(612) -> 王明 f
 		A: SELECT to_jsonb(chr(191472)) @? '$ ? (@ like_regex "[[:alpha:]]")' -> f
+		A: SELECT ('a cat ' || chr(129769)) ~ '\mcat\M', 'a cat ΐ' ~ '\mcat', 'scat ΐ' ~ '\mcat' -> t t f
 		A: CREATE EXTENSION pg_trgm
 		A: SELECT similarity('a' || chr(191472) || 'b', 'a b') -> 1
 		A: CREATE EXTENSION citext

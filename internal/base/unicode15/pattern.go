@@ -157,7 +157,6 @@ func ranges(matches func(rune) bool, instructions ...*syntax.Inst) string {
 	bounds = slices.Compact(bounds)
 
 	var out strings.Builder
-	out.WriteString(`\x{d800}-\x{d800}`) // no text has a surrogate, but a list must not be empty
 	inside := false
 	for _, r := range bounds {
 		switch is := r <= unicode.MaxRune && matches(r); {
@@ -169,7 +168,7 @@ func ranges(matches func(rune) bool, instructions ...*syntax.Inst) string {
 			inside = false
 		}
 	}
-	return out.String()
+	return cmp.Or(out.String(), `\x{d800}-\x{d800}`) // a list must not be empty, and no text has a surrogate
 }
 
 func spell(r rune) string {
