@@ -157,18 +157,19 @@ func NewServer(cfg Config) (*Server, error) {
 	}
 
 	s.http = &http.Server{
-		Handler:             closeIfInterrupted(s.closeIfLeaving(cfg.Ready, challengeFirst(cfg.Challenge, cfg.unlessHalted(countStreams(handler))))),
-		ReadHeaderTimeout:   ReadHeaderTimeout,
-		ReadTimeout:         ReadTimeout,
-		WriteTimeout:        WriteTimeout,
-		IdleTimeout:         IdleTimeout,
-		MaxHeaderBytes:      MaxHeaderBytes,
-		MaxHeaderValueCount: MaxHeaderBytes, // only the size limits a header
-		ErrorLog:            httplog.New(cfg.Logger),
-		ConnState:           s.track,
-		HTTP2:               &http.HTTP2Config{MaxReadFrameSize: maxFrameBytes},
-		ConnContext:         withConn,
-		TLSConfig:           countingByName(cfg.Hosts, cfg.TLS),
+		Handler:               closeIfInterrupted(s.closeIfLeaving(cfg.Ready, challengeFirst(cfg.Challenge, cfg.unlessHalted(countStreams(handler))))),
+		ReadHeaderTimeout:     ReadHeaderTimeout,
+		ReadTimeout:           ReadTimeout,
+		WriteTimeout:          WriteTimeout,
+		IdleTimeout:           IdleTimeout,
+		MaxHeaderBytes:        MaxHeaderBytes,
+		MaxHeaderValueCount:   MaxHeaderBytes, // only the size limits a header
+		DisableClientPriority: true,           // an urgent download would starve the others until they time out
+		ErrorLog:              httplog.New(cfg.Logger),
+		ConnState:             s.track,
+		HTTP2:                 &http.HTTP2Config{MaxReadFrameSize: maxFrameBytes},
+		ConnContext:           withConn,
+		TLSConfig:             countingByName(cfg.Hosts, cfg.TLS),
 	}
 
 	s.keepalive = keepalive.Attach(s.http, cfg.isFrequent)
