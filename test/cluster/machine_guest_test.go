@@ -97,7 +97,7 @@ func (g *guest) buildRelease(commit string) {
 
 	g.onHost("git", "clone", "-q", "--shared", "--no-checkout", "../..", source)
 	g.onHost("git", "-C", source, "checkout", "-q", "--detach", hash)
-	g.onHost("go", "-C", source+"/packaging", "run", ".", "-arch", "amd64")
+	g.onHost("env", "GOTOOLCHAIN="+g.onHost("../earlier/toolchain", hash), "go", "-C", source+"/packaging", "run", ".", "-arch", "amd64")
 }
 
 // accelerators lets QEMU try KVM only if the processor supports it. Some hosts offer a KVM in software,

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"trivet/internal/testkit/need"
@@ -48,6 +49,9 @@ func earlierSource(t *testing.T, commit string) string {
 	return dir
 }
 
+// building is locked during a build, so that the next one finds its packages in the cache.
+var building sync.Mutex
+
 // earlierBinary builds a commit, unless TRIVET_OLD_BINARY names its binary.
 func earlierBinary(t *testing.T, commit string) string {
 	t.Helper()
@@ -56,11 +60,18 @@ func earlierBinary(t *testing.T, commit string) string {
 	}
 
 	dir := earlierSource(t, commit)
+	toolchain, err := exec.Command("../earlier/toolchain", commit).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	binary := filepath.Join(dir, "earlier-trivet")
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", binary, "./cmd/trivet")
 	build.Dir = dir
-	build.Env = append(build.Environ(), "CGO_ENABLED=0", "GOGC=400")
+	build.Env = append(build.Environ(), "CGO_ENABLED=0", "GOGC=400", "GOTOOLCHAIN="+strings.TrimSpace(string(toolchain)))
 
+	building.Lock()
+	defer building.Unlock()
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v %s", commit, err, out)
 	}
