@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"strings"
@@ -73,11 +74,9 @@ func oldPackage(t *testing.T) string {
 	}
 	path := os.Getenv("TRIVET_OLD_BINARY")
 	if path == "" {
-		old := release{source: t.TempDir(), work: r.work}
-		shell(t, r.source, "test/earlier/checkout "+oldRelease+" "+old.source)
-		if path, err = old.build("linux", runtime.GOARCH); err != nil {
-			t.Fatal(err)
-		}
+		path = filepath.Join(r.work, "old")
+		shell(t, r.source, fmt.Sprintf(`test/earlier/checkout %[1]s %[2]s
+			GOTOOLCHAIN=$(test/earlier/toolchain %[1]s) CGO_ENABLED=0 go -C %[2]s build -o %[3]s ./cmd/trivet`, oldRelease, t.TempDir(), path))
 	}
 	binary, err := os.ReadFile(path)
 	r.binaries = map[string][]byte{runtime.GOARCH: binary}
