@@ -28,12 +28,16 @@ jobs:
       # The workflow's own commit names the Go, because the commit of an old tag names none.
       - uses: actions/checkout@v5
         with:
+          fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
           go-version-file: .github/.go-version
           check-latest: true
           cache: false
+      - run: |
+          toolchain=$(test/earlier/toolchain "refs/tags/$TAG")
+          echo "GOTOOLCHAIN=$toolchain" >>"$GITHUB_ENV"
       - uses: actions/checkout@v5
         with:
           ref: refs/tags/${{ env.TAG }}

@@ -207,8 +207,8 @@ func (b *body) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close does nothing, since the server closes its body. Closing that here would wait for a read by another goroutine,
-// and so hold back a refusal while the client pauses its upload.
+// Close does nothing, since the server closes the body. Closing the body here would wait for a read by another
+// goroutine, and so hold back a refusal while the client pauses its upload.
 func (b *body) Close() error { return nil }
 
 // Tunnel wraps a connection so that it times out only when idle in both directions.
