@@ -60,7 +60,7 @@ func earlierBinary(t *testing.T, commit string) string {
 	}
 
 	dir := earlierSource(t, commit)
-	toolchain, err := exec.Command("../earlier/toolchain", commit).Output()
+	toolchain, err := need.Command(t, "../earlier/toolchain", commit).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
