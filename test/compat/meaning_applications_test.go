@@ -2,7 +2,9 @@ package compat
 
 import (
 	"cmp"
+	"compress/gzip"
 	"fmt"
+	"io"
 	"path"
 	"strings"
 	"testing"
@@ -67,7 +69,7 @@ func (s *session) visit(phase, requests string) {
 		answer := visitor.Ask(method, "http://"+s.host()+target, strings.TrimSpace(parts[2]), fields...)
 
 		step := phase + ", " + request
-		s.observe(step, fmt.Sprintf("%d %q", answer.StatusCode, answer.Text))
+		s.observe(step, fmt.Sprintf("%d %q", answer.StatusCode, unpacked(answer.Text)))
 
 		answer.Header.Del("Date")
 		answer.Header.Del("X-Trivet-Trace")
@@ -77,4 +79,18 @@ func (s *session) visit(phase, requests string) {
 			s.observe(step+" "+field, fmt.Sprintf("%q", values))
 		}
 	}
+}
+
+// unpacked replaces a body in gzip with its marked content, because each Go may compress it to other bytes.
+func unpacked(body string) string {
+	reader, err := gzip.NewReader(strings.NewReader(body))
+	if err != nil {
+		return body
+	}
+
+	content, err := io.ReadAll(reader)
+	if err != nil {
+		return body
+	}
+	return "gzip of " + string(content)
 }
