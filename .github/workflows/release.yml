@@ -25,7 +25,7 @@ jobs:
     outputs:
       commit: ${{ steps.package.outputs.commit }}
     steps:
-      # The workflow's own commit names the Go, because the commit of an old tag names none.
+      # The workflow's own commit has .go-version and test/earlier/toolchain, which an old tag lacks.
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0
