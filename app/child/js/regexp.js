@@ -14,7 +14,7 @@ const refusedOutside = /^[-/&!#%,:;<=>@`~]$/;
 /** Replaces the punctuation that the engine may refuse by its code. @param {string} source */
 function respell(source) {
   let result = "";
-  for (let at = 0, depth = 0; at < source.length; ) {
+  for (let at = 0, depth = 0; at < source.length;) {
     const [next, refused] =
       depth > 0 ? [tokenInClass, refusedInClass] : [tokenOutside, refusedOutside];
     next.lastIndex = at;

@@ -87,7 +87,7 @@ async function write(link) {
     return opened;
   };
   addEventListener("keydown", ready, true); // a message may be sent between two polls
-  for (const end = Date.now() + 20000; !ready() && Date.now() < end; ) {
+  for (const end = Date.now() + 20000; !ready() && Date.now() < end;) {
     if (!$("#write, .loading")) break;
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
@@ -101,7 +101,7 @@ async function write(link) {
  * @param {boolean} opened
  */
 async function awaitPause(opened) {
-  for (let held = -1; !opened && held !== queue.length; ) {
+  for (let held = -1; !opened && held !== queue.length;) {
     held = queue.length;
     await new Promise((resolve) => setTimeout(resolve, 1000));
   }

@@ -77,7 +77,7 @@ export class Segmenter extends Service {
     if (granularity === "word" && unspaced.test(input))
       unsupported("finding words in scripts without spaces");
     function* segments() {
-      for (let index = 0; index < input.length; ) {
+      for (let index = 0; index < input.length;) {
         const segment = segmentAt(granularity, input, index);
         yield {
           segment,
