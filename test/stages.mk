@@ -44,7 +44,9 @@ SEQUENTIAL := ^Test(Scripts|Attacks|(Exactly|Reports)?BesidePostgreSQL|Dump.*|.*
 # SQLite and its libc are C turned into Go: the detector does not watch their heap, and makes them many
 # times slower. The Raft library reads a peer without its lock while the address changes (its issue 681).
 RACE := -race $(foreach unwatched,modernc.org/... github.com/hashicorp/raft,'-gcflags=$(unwatched)=-dwarf=false -race=0')
-RACE_TEST = env CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -json $(RACE)
+# Unwatched packages would allocate without telling the detector, which then takes reused memory for a race.
+RACE_ENV := CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc
+RACE_TEST = env $(RACE_ENV) GORACE=atexit_sleep_ms=0 $(TEST) -json $(RACE)
 
 vet: check-go ## gofmt and go vet
 	@unformatted=$$(gofmt -l $(filter-out bin/,$(wildcard */))) && if [ -n "$$unformatted" ]; then echo "not gofmt-ed: $$unformatted"; exit 1; fi
@@ -83,4 +85,4 @@ test-race: ## raft, and the short tests of the packages that share state, under 
 precompile:
 	-$(TOOL) vet ./...
 	-$(TOOL) tool staticcheck ./...
-	@CGO_ENABLED=1 $(TOOL) list -export -test $(RACE) ./raft $(SHARING) >/dev/null
+	@$(RACE_ENV) $(TOOL) list -export -test $(RACE) ./raft $(SHARING) >/dev/null
