@@ -76,7 +76,8 @@ func oldPackage(t *testing.T) string {
 	if path == "" {
 		path = filepath.Join(r.work, "old")
 		shell(t, r.source, fmt.Sprintf(`test/earlier/checkout %[1]s %[2]s
-			GOTOOLCHAIN=$(test/earlier/toolchain %[1]s) CGO_ENABLED=0 go -C %[2]s build -o %[3]s ./cmd/trivet`, oldRelease, t.TempDir(), path))
+			toolchain=$(test/earlier/toolchain %[1]s)
+			GOTOOLCHAIN=$toolchain CGO_ENABLED=0 go -C %[2]s build -o %[3]s ./cmd/trivet`, oldRelease, t.TempDir(), path))
 	}
 	binary, err := os.ReadFile(path)
 	r.binaries = map[string][]byte{runtime.GOARCH: binary}

@@ -38,7 +38,8 @@ test-race-all: ## the packages that start goroutines under the race detector, wi
 # released_tests runs go test with the arguments $1 in a clone of the last release, against today's binary.
 released_tests = source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && chmod 755 "$$source" && \
 	git clone -q --shared --no-checkout . "$$source" && git -C "$$source" checkout -q --detach $(RELEASE) && \
-	$(STRICT) -C "$$source" -may-fail test/earlier/may-fail.txt env GOTOOLCHAIN=$$(test/earlier/toolchain $(RELEASE)) $(TEST) -json -p 1 -parallel $(JOBS) $1
+	toolchain=$$(test/earlier/toolchain $(RELEASE)) && \
+	$(STRICT) -C "$$source" -may-fail test/earlier/may-fail.txt env GOTOOLCHAIN=$$toolchain $(TEST) -json -p 1 -parallel $(JOBS) $1
 # released_deferred is like deferred, for the list of that release.
 released_deferred = $(sort $(shell git show $(RELEASE):test/deferred.txt | awk '$$1 ~ /^($1)$$/ {print $$$2}'))
 # released_areas selects the tests of the areas $1 that match RUN, or else those that the release's CI ran.

@@ -29,7 +29,7 @@ benchencryption: build ## measure the same loads beside an encrypted node
 bin/trivet-%:
 	rm -rf $@.source && mkdir -p $@.source
 	test/earlier/checkout $* $@.source
-	export GOTOOLCHAIN=$$(test/earlier/toolchain $*) && cd $@.source && $(TOOL) build -ldflags -w -o ../$(@F) ./cmd/trivet
+	toolchain=$$(test/earlier/toolchain $*) && cd $@.source && GOTOOLCHAIN=$$toolchain $(TOOL) build -ldflags -w -o ../$(@F) ./cmd/trivet
 	rm -rf $@.source
 
 try-small-benchmarks: build ## run the comparisons of IMAP, JMAP, CalDAV, outboxes and applications once and small, to show that they work
