@@ -36,9 +36,10 @@ test-race-all: ## the packages that start goroutines under the race detector, wi
 	@$(STRICT) $(RACE_TEST) $(SKIP_DEFERRED)'|$(SEQUENTIAL)' $(CONCURRENT)
 
 # released_tests runs go test with the arguments $1 in a clone of the last release, against today's binary.
+# The tests of containers collect the licences of that release's modules, in a namespace without a network.
 released_tests = source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && chmod 755 "$$source" && \
 	git clone -q --shared --no-checkout . "$$source" && git -C "$$source" checkout -q --detach $(RELEASE) && \
-	toolchain=$$(test/earlier/toolchain $(RELEASE)) && \
+	toolchain=$$(test/earlier/toolchain $(RELEASE)) && GOTOOLCHAIN=$$toolchain $(GO) -C "$$source" mod download && \
 	$(STRICT) -C "$$source" -may-fail test/earlier/may-fail.txt env GOTOOLCHAIN=$$toolchain $(TEST) -json -p 1 -parallel $(JOBS) $1
 # released_deferred is like deferred, for the list of that release.
 released_deferred = $(sort $(shell git show $(RELEASE):test/deferred.txt | awk '$$1 ~ /^($1)$$/ {print $$$2}'))
