@@ -135,19 +135,28 @@ func TestFreeingAFullDisk(t *testing.T) {
 	}
 }
 
-// fillWithMail sends large messages until they are refused for good.
+// fillWithMail sends messages until even a small one is refused. One of 2 MB is refused as soon as its
+// spool file takes the disk below the reserve, so messages below 256 KiB, which need none, fill the rest.
 func fillWithMail(n harness.Office) {
+	sendUntilRefused(n, 2_000_000)
+
 	n.Wait("out of room", func() bool {
-		for {
-			client, err := harness.DialSMTP(n.At("smtp"))
-			n.Must(err)
-			err = client.Send(harness.NewMail(uint64(time.Now().UnixNano()), 2_000_000, harness.DAVAnn))
-			client.Close()
-			if err != nil {
-				return takesNothing(n.T.(*testing.T), n.Node)
-			}
-		}
+		sendUntilRefused(n, 200_000)
+		return takesNothing(n.T.(*testing.T), n.Node)
 	})
+}
+
+func sendUntilRefused(n harness.Office, size int) {
+	for {
+		client, err := harness.DialSMTP(n.At("smtp"))
+		n.Must(err)
+
+		err = client.Send(harness.NewMail(uint64(time.Now().UnixNano()), size, harness.DAVAnn))
+		client.Close()
+		if err != nil {
+			return
+		}
+	}
 }
 
 func TestCompactionNamesTheBytesThatANodeLacks(t *testing.T) {
