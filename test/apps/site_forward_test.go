@@ -86,6 +86,26 @@ func TestSiteForwardProxyAccess(t *testing.T) {
 	admin.Get(plain.URL).Is(403)
 }
 
+// By default net/http takes 500 fields.
+func TestSiteForwardProxyPassesManyHeaderFields(t *testing.T) {
+	t.Parallel()
+	origin := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, "%d fields", strings.Count(fmt.Sprint(r.Header), "[marked]"))
+	}))
+	origin.Config.MaxHeaderValueCount = 3000
+	origin.Start()
+	t.Cleanup(origin.Close)
+
+	n := harness.NewSiteNode(t)
+	n.Command("", "proxy", "on")
+
+	fields := make([]string, 2000)
+	for i := range fields {
+		fields[i] = fmt.Sprintf("X-%d: marked", i)
+	}
+	siteProxyUser(n, "proxy", "admin", password).Get(origin.URL, fields...).Is(200, "2000 fields")
+}
+
 func TestSiteForwardProxyRules(t *testing.T) {
 	t.Parallel()
 	plain, secure := siteOrigins(t)
