@@ -7,9 +7,11 @@ import (
 	"github.com/spf13/pflag"
 )
 
+// Cobra keeps template functions in one map without a lock, and tests build several commands at a time.
+func init() { cobra.AddTemplateFunc("flagUsages", flagUsages) }
+
 // showSwitchesPlainly makes the help of every command use flagUsages.
 func showSwitchesPlainly(root *cobra.Command) {
-	cobra.AddTemplateFunc("flagUsages", flagUsages)
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", " | flagUsages"))
 }
 
