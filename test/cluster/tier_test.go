@@ -31,6 +31,16 @@ func (n tierNode) awaitMoved(messages int) {
 	n.Until("storage tier", fmt.Sprintf(`"messages":%d,`, messages))
 }
 
+// awaitAllMoved also counts the alerts that a node mails to admin@ after some minutes.
+func (n tierNode) awaitAllMoved() {
+	n.T.Helper()
+	n.Wait("done moving", func() bool {
+		_, count, _ := strings.Cut(string(n.Plain("sql", "-d", "mail", "--csv", "-c", "SELECT count(*) FROM message")), "\n")
+		_, metrics := n.Asks("/metrics")
+		return strings.Contains(metrics, "\ntrivet_tier_messages "+strings.TrimSpace(count)+"\n")
+	})
+}
+
 // restored returns a running node that was restored with some arguments.
 func (n tierNode) restored(args string) tierNode {
 	n.T.Helper()
@@ -211,14 +221,11 @@ func TestTierBeyondTheDisk(t *testing.T) {
 		}
 		c = harness.Insist(t, n.At("smtp"), c, *m)
 		if i%3 == 2 { // deliveries that a full disk interrupts would occupy it for an hour
-			n.Wait("moved", func() bool {
-				_, metrics := n.Asks("/metrics")
-				return strings.Contains(metrics, fmt.Sprintf("\ntrivet_tier_messages %d\n", i+1))
-			})
+			n.awaitAllMoved()
 		}
 	}
 	c.Close()
-	n.awaitMoved(len(mails))
+	n.awaitAllMoved()
 	if stored, _ := strconv.Atoi(n.Value(n.Run("storage tier"), "bytes")); stored < 10*disk {
 		t.Errorf("only %d bytes are stored", stored)
 	}
