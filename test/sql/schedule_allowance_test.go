@@ -47,7 +47,8 @@ func (c *comparison) allowance(session int, waiters []int) string {
 			slices.ContainsFunc(waiters, c.hasBuiltIndex):
 		return "the indexes of a table are built in turn"
 	case isViolation(want) && (got == stillWaits || got == "error 40P01"),
-		want == stillWaits && isViolation(got) && c.timesSent("DELETE FROM cart") > 0:
+		want == stillWaits && isViolation(got) && c.timesSent("DELETE FROM cart") > 0,
+		want == stillWaits && got == "error 23505" && !c.hasBegun(session) && c.wantsSettledPlace(session):
 		return "of a lock and a violation, the other is noticed first"
 	case !isRefusal(got) && got != stillWaits && slices.ContainsFunc(waiters, c.waitsWithRows):
 		return "a waiter's rows give way to those that it waits for"
@@ -104,9 +105,23 @@ func (c *comparison) hasDuplicateAnyway(session int) bool {
 			return false
 		}
 
-		settled := fmt.Sprintf("SELECT id FROM seat WHERE place = %d FOR SHARE SKIP LOCKED", place)
-		return own > 1 || c.theirs.must(settled) != "SELECT 0"
+		return own > 1 || c.isSettled(place)
 	})
+}
+
+// wantsSettledPlace reports whether a session's last statement writes a place that an open transaction has taken,
+// and that is a duplicate whatever that one does.
+func (c *comparison) wantsSettledPlace(session int) bool {
+	return slices.ContainsFunc(places, func(place int) bool {
+		isOpen := func(taker int) bool { return len(c.inEffect(taker)) > 0 }
+		return regexp.MustCompile(statementForPlace(place)).MatchString(c.last(session).sql) &&
+			slices.ContainsFunc(c.takersOf(place), isOpen) && c.isSettled(place)
+	})
+}
+
+// isSettled reports whether PostgreSQL has a committed row at a place, and nobody is changing that row.
+func (c *comparison) isSettled(place int) bool {
+	return c.theirs.must(fmt.Sprintf("SELECT id FROM seat WHERE place = %d FOR SHARE SKIP LOCKED", place)) != "SELECT 0"
 }
 
 // seatsAt counts the rows that a session has written and left at a place.
@@ -126,10 +141,14 @@ func (c *comparison) seatsAt(session, place int) (count int) {
 	return count
 }
 
-// writeOfPlace matches the lines of the history that give a seat a place.
+// statementForPlace returns the pattern of the statements that try to give a seat a place.
+func statementForPlace(place int) string {
+	return fmt.Sprintf(`(INTO seat .*, %d \+ 1\)|seat SET place = %d .*)`, place-1, place)
+}
+
+// writeOfPlace matches the lines of the history in which such a statement succeeds.
 func writeOfPlace(place int) *regexp.Regexp {
-	const write = `INTO seat .*, %d \+ 1\) -> INSERT|seat SET place = %d .* -> UPDATE 1`
-	return regexp.MustCompile(fmt.Sprintf(write, place-1, place))
+	return regexp.MustCompile(statementForPlace(place) + " -> (INSERT|UPDATE 1)")
 }
 
 // takersOf returns the session of each write of a seat's place, in their order.
