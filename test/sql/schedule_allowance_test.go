@@ -109,14 +109,24 @@ func (c *comparison) hasDuplicateAnyway(session int) bool {
 	})
 }
 
-// wantsSettledPlace reports whether a session's last statement writes a place that an open transaction has taken,
-// and that is a duplicate whatever that one does.
+// wantsSettledPlace reports whether a session's last statement writes a place that both a committed row and an
+// open transaction have.
 func (c *comparison) wantsSettledPlace(session int) bool {
 	return slices.ContainsFunc(places, func(place int) bool {
-		isOpen := func(taker int) bool { return len(c.inEffect(taker)) > 0 }
-		return regexp.MustCompile(statementForPlace(place)).MatchString(c.last(session).sql) &&
-			slices.ContainsFunc(c.takersOf(place), isOpen) && c.isSettled(place)
+		wants := regexp.MustCompile(statementForPlace(place)).MatchString(c.last(session).sql)
+		return wants && c.isBeingTaken(place) && c.isSettled(place)
 	})
+}
+
+// isBeingTaken reports whether an open transaction has written a place.
+func (c *comparison) isBeingTaken(place int) bool {
+	takes := func(s sentStatement) bool { return writeOfPlace(place).MatchString(s.sql + " -> " + s.result) }
+	for session := range c.levels {
+		if slices.ContainsFunc(c.inEffect(session), takes) {
+			return true
+		}
+	}
+	return false
 }
 
 // isSettled reports whether PostgreSQL has a committed row at a place, and nobody is changing that row.
