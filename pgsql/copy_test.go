@@ -148,5 +148,9 @@ func load(t *testing.T, conn *pgconn.PgConn, statement, file string) (string, er
 	if err != nil {
 		return "class " + sqlscript.Failure(err).State()[:2], err
 	}
-	return fmt.Sprint(tag, rowsOf(t, conn, `SELECT a, a IS NULL, b, b IS NULL FROM t ORDER BY a COLLATE "C", b COLLATE "C"`)), nil
+
+	// withLF turns "two\r\nlines" into "two\nlines", which sorts elsewhere. So a CR only breaks ties.
+	const query = `SELECT a, a IS NULL, b, b IS NULL FROM t
+		ORDER BY replace(a, chr(13), '') COLLATE "C", replace(b, chr(13), '') COLLATE "C", a COLLATE "C", b COLLATE "C"`
+	return fmt.Sprint(tag, rowsOf(t, conn, query)), nil
 }
