@@ -31,12 +31,12 @@ func TestAgreesWithDovecot(t *testing.T) {
 	for _, seed := range seeds.List(*dovecotRounds) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		text, probes := generate(random, "<MESSAGE>"), generate(random, strings.Repeat(probe+"\n", 40))
+		actions := generate(random, `vacation "${log}"; <BRANCH> <BRANCH> <BRANCH>`)
 		if seed%2 == 0 { // after an edit, Dovecot's raw body is wrong
-			probes = strings.ReplaceAll(probes, ":raw", "")
+			probes, actions = strings.ReplaceAll(probes, ":raw", ""), strings.ReplaceAll(actions, ":raw", "")
 		} else {
 			probes = regexp.MustCompile(`(add|delete)header[^;]*;`).ReplaceAllString(probes, "")
 		}
-		actions := generate(random, `vacation "${log}"; <BRANCH> <BRANCH> <BRANCH>`)
 		source, in := comparedExtensions+probes+actions, inputFor(text)
 		in.From, in.To = generate(random, "<ADDRESS>"), generate(random, "<ADDRESS>")
 		got := summary(must(must(Parse(source)).Run("main", library{}, in)))
