@@ -418,3 +418,28 @@ func TestJournalEntriesAreImported(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestGuestWithOnlyACancelledInstanceLosesTheRest(t *testing.T) {
+	const (
+		withBob   = "ATTENDEE:mailto:" + bob + "\n"
+		third     = "UID:u\nRECURRENCE-ID:20300121T100000Z\nDTSTART:20300121T100000Z\nDURATION:PT1H\n"
+		cancelled = second + byAnn + withBob + "DTSTART:20300114T100000Z\nSTATUS:CANCELLED"
+	)
+
+	t.Run("a series", func(t *testing.T) {
+		f := newTeam(t, bob)
+		f.put("u", weekly+byAnn+"ATTENDEE:mailto:"+staff+"\n"+andThen+cancelled)
+		f.shows(f.bob, bob, "7 NEEDS-ACTION, 14 CANCELLED NEEDS-ACTION, 21 NEEDS-ACTION")
+
+		f.setStaff(ann)
+		f.shows(f.bob, bob, "7 CANCELLED NEEDS-ACTION, 14 CANCELLED NEEDS-ACTION, 21 CANCELLED NEEDS-ACTION")
+	})
+	t.Run("another instance", func(t *testing.T) {
+		f := newFixture(t)
+		f.put("u", weekly+byAnn+andThen+third+byAnn+withBob+andThen+cancelled)
+		f.shows(f.bob, bob, "14 CANCELLED NEEDS-ACTION, 21 NEEDS-ACTION")
+
+		f.put("u", weekly+byAnn+andThen+third+byAnn+andThen+cancelled)
+		f.shows(f.bob, bob, "14 CANCELLED NEEDS-ACTION, 21 CANCELLED NEEDS-ACTION")
+	})
+}

@@ -84,19 +84,32 @@ func (m *Message) compose() {
 	wasOn := m.old != nil && !cancelled(m.old)
 	switch {
 	case m.current == nil:
-		m.Calendar, m.News = m.old.Clone(), wasOn
-		for _, e := range m.Events() {
-			e.Set("STATUS", "CANCELLED")
-			raiseSequence(e, m.sequence)
-		}
+		m.Calendar, m.News = calendar.New(), wasOn
+		m.cancelWithdrawn()
 		m.Set("METHOD", Cancel)
 	case cancelled(m.current):
-		m.Calendar, m.News = m.current, wasOn || m.forced
+		m.Calendar, m.News = m.current.Clone(), wasOn || m.forced
+		if wasOn && !m.Master().Exists() { // a cancelled master covers all instances
+			m.cancelWithdrawn()
+		}
 		m.Set("METHOD", Cancel)
 	default:
 		m.Calendar, m.News = m.current, m.forced || !Same(m.old, m.current)
 		m.Set("METHOD", Request)
 	}
+}
+
+// cancelWithdrawn adds a cancellation of each event to which the attendees are no longer invited.
+func (m *Message) cancelWithdrawn() {
+	has := m.current.Index()
+	for _, e := range m.old.Clone().Events() {
+		if !has[e.ID].Exists() {
+			e.Set("STATUS", "CANCELLED")
+			raiseSequence(e, m.sequence)
+			m.Children = append(m.Children, e.Component)
+		}
+	}
+	m.AddZonesOf(m.old)
 }
 
 // view returns an object as seen by attendees of the invited events, or nil if there are none.
