@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/mail"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -442,4 +443,15 @@ func TestGuestWithOnlyACancelledInstanceLosesTheRest(t *testing.T) {
 		f.put("u", weekly+byAnn+andThen+third+byAnn+andThen+cancelled)
 		f.shows(f.bob, bob, "14 CANCELLED NEEDS-ACTION, 21 CANCELLED NEEDS-ACTION")
 	})
+}
+
+func TestForcedMailOnlyUninvitesFromASeriesThatGoesOn(t *testing.T) {
+	const cancelled = second + byAnn + "DTSTART:20300114T100000Z\nSTATUS:CANCELLED\n"
+	f := newFixture(t)
+	f.put("u", weekly+byAnn+"ATTENDEE:mailto:"+gil)
+	f.sent = nil
+
+	f.put("u", weekly+byAnn+andThen+cancelled+"ATTENDEE;SCHEDULE-FORCE-SEND=REQUEST:mailto:"+gil)
+	f.sent = slices.DeleteFunc(f.sent, func(m Message) bool { return m.To[0] != gil })
+	f.mailed("METHOD:CANCEL", "RRULE:", "!STATUS:CANCELLED", "!"+zoe)
 }

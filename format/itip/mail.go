@@ -22,7 +22,7 @@ type Mail struct {
 // Mails returns what attendees have to be mailed for a message with news: each changed instance,
 // or the series if that has changed.
 func (s Scheduler) Mails(m *Message) []Mail {
-	if m.old == nil || cancelled(m.old) || m.forced {
+	if m.old == nil || cancelled(m.old) || m.forced && m.Method() == Request {
 		return []Mail{whole(m.Calendar, calendar.Event{})}
 	}
 	had, has := m.old.Index(), m.current.Index()
