@@ -85,6 +85,14 @@ func (c *countedConn) Close() error {
 	return c.Conn.Close()
 }
 
+// CloseWrite half-closes the connection, so that a client that is still sending sees the answer end.
+func (c *countedConn) CloseWrite() error {
+	if half, can := c.Conn.(interface{ CloseWrite() error }); can {
+		return half.CloseWrite()
+	}
+	return errors.ErrUnsupported
+}
+
 // connKey is the context key of a request's countedConn. net/http has no other way to give a handler
 // its connection.
 type connKey struct{}

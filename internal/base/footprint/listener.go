@@ -1,6 +1,7 @@
 package footprint
 
 import (
+	"errors"
 	"net"
 	"sync/atomic"
 	"time"
@@ -53,4 +54,12 @@ type countedConn struct {
 func (c *countedConn) Close() error {
 	c.memory.Release()
 	return c.Conn.Close()
+}
+
+// CloseWrite half-closes the connection, so that a client that is still sending sees the answer end.
+func (c *countedConn) CloseWrite() error {
+	if half, can := c.Conn.(interface{ CloseWrite() error }); can {
+		return half.CloseWrite()
+	}
+	return errors.ErrUnsupported
 }
