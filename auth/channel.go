@@ -7,6 +7,8 @@ import (
 	"net"
 
 	"github.com/xdg-go/scram"
+
+	"trivet/internal/base/socket"
 )
 
 // Channel is the connection that a client logs in over.
@@ -88,13 +90,7 @@ type certConn struct {
 	leaf *x509.Certificate
 }
 
-// CloseWrite half-closes the connection if the underlying type supports it.
-func (s *certConn) CloseWrite() error {
-	if half, ok := s.Conn.(interface{ CloseWrite() error }); ok {
-		return half.CloseWrite()
-	}
-	return net.ErrClosed
-}
+func (s *certConn) CloseWrite() error { return socket.CloseWrite(s.Conn) }
 
 // ServerTLS is like tls.Server, for a configuration from [RecordCertificate].
 func ServerTLS(conn net.Conn, config *tls.Config) *tls.Conn {

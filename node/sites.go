@@ -77,7 +77,8 @@ func (n *Node) proxyServices(open config.Listeners) (services []service) {
 			continue
 		}
 
-		l := netutil.LimitListener(footprint.HTTPListener(guarded{open[name], n.guard}), web.MaxSiteConnections)
+		// netutil's connections have no CloseWrite, so they must not be the outermost.
+		l := footprint.HTTPListener(netutil.LimitListener(guarded{open[name], n.guard}, web.MaxSiteConnections))
 		if name == config.ListenProxyTLS {
 			l = tls.NewListener(l, n.certs.Keyring.Server("http/1.1"))
 		}

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"trivet/internal/base/footprint"
+	"trivet/internal/base/socket"
 )
 
 // MaxSiteConnections limits the connections to hosted sites on each listener, in addition to
@@ -85,13 +86,7 @@ func (c *countedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite half-closes the connection, so that a client that is still sending sees the answer end.
-func (c *countedConn) CloseWrite() error {
-	if half, can := c.Conn.(interface{ CloseWrite() error }); can {
-		return half.CloseWrite()
-	}
-	return errors.ErrUnsupported
-}
+func (c *countedConn) CloseWrite() error { return socket.CloseWrite(c.Conn) }
 
 // connKey is the context key of a request's countedConn. net/http has no other way to give a handler
 // its connection.

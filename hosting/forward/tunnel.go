@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"trivet/hosting/internal/socket"
 	"trivet/hosting/pace"
+	"trivet/internal/base/socket"
 )
 
 // tunnel answers CONNECT.

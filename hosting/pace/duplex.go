@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"trivet/hosting/internal/socket"
+	"trivet/internal/base/socket"
 )
 
 // This file deals with a transfer whose two directions do not end in the usual order.

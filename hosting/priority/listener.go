@@ -1,9 +1,10 @@
 package priority
 
 import (
-	"errors"
 	"net"
 	"sync/atomic"
+
+	"trivet/internal/base/socket"
 )
 
 // Prefer returns a listener whose connections take precedence from each successful read until the
@@ -43,14 +44,7 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite half-closes the connection, so that a final reply reaches a client that is still
-// sending.
-func (c *conn) CloseWrite() error {
-	if half, can := c.Conn.(interface{ CloseWrite() error }); can {
-		return half.CloseWrite()
-	}
-	return errors.ErrUnsupported
-}
+func (c *conn) CloseWrite() error { return socket.CloseWrite(c.Conn) }
 
 func (c *conn) rest() {
 	if c.working.Swap(false) {

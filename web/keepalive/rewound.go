@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"slices"
+
+	"trivet/internal/base/socket"
 )
 
 // rewound is a connection that first returns bytes that were read but not consumed.
@@ -38,13 +40,7 @@ func (c *rewound) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// CloseWrite lets net/http's last answer arrive although a request is left unread.
-func (c *rewound) CloseWrite() error {
-	if half, can := c.Conn.(interface{ CloseWrite() error }); can {
-		return half.CloseWrite()
-	}
-	return nil
-}
+func (c *rewound) CloseWrite() error { return socket.CloseWrite(c.Conn) }
 
 // rewoundTLS has the method by which net/http fills [http.Request.TLS].
 type rewoundTLS struct{ *rewound }

@@ -1,10 +1,11 @@
 package footprint
 
 import (
-	"errors"
 	"net"
 	"sync/atomic"
 	"time"
+
+	"trivet/internal/base/socket"
 )
 
 // Connection counts a connection's buffers, and about half of the longest line, header or handshake.
@@ -56,10 +57,4 @@ func (c *countedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite half-closes the connection, so that a client that is still sending sees the answer end.
-func (c *countedConn) CloseWrite() error {
-	if half, can := c.Conn.(interface{ CloseWrite() error }); can {
-		return half.CloseWrite()
-	}
-	return errors.ErrUnsupported
-}
+func (c *countedConn) CloseWrite() error { return socket.CloseWrite(c.Conn) }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/pires/go-proxyproto"
+
+	"trivet/internal/base/socket"
 )
 
 const (
@@ -98,10 +100,4 @@ func (c *proxiedConn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// CloseWrite half-closes the connection, so that a final reply reaches a client that is still sending.
-func (c *proxiedConn) CloseWrite() error {
-	if half, can := c.Conn.(interface{ CloseWrite() error }); can {
-		return half.CloseWrite()
-	}
-	return errors.ErrUnsupported
-}
+func (c *proxiedConn) CloseWrite() error { return socket.CloseWrite(c.Conn) }

@@ -9,6 +9,9 @@ import (
 )
 
 // CloseWrite tells the other side that no more data will come, and leaves the connection open for reading.
+//
+// A wrapper of accepted connections needs a method CloseWrite that calls this. Servers look for that method, so
+// that a client that is still sending gets the end of a refusal, and not a reset.
 func CloseWrite(conn net.Conn) error {
 	switch c := conn.(type) {
 	case interface{ Unpaced() net.Conn }: // a tunnel of package pace

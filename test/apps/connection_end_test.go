@@ -1,0 +1,59 @@
+package apps
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"testing"
+	"time"
+
+	"trivet/test/internal/harness"
+)
+
+// sendRaw opens a connection to a plain listener, and sends text.
+func sendRaw(t *testing.T, address, text string) net.Conn {
+	t.Helper()
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+
+	conn.SetDeadline(time.Now().Add(patience))
+	if _, err := io.WriteString(conn, text); err != nil {
+		t.Fatal(err)
+	}
+	return conn
+}
+
+func TestRefusalOfUnreadUploadEndsWithoutReset(t *testing.T) {
+	t.Parallel()
+	n := harness.NewSiteNode(t)
+	harness.SiteDeploy(n, harness.SiteFiles{"index.html": "hello"})
+	n.Command("", "proxy", "on")
+
+	for _, c := range []struct {
+		listener, target string
+		status           int
+	}{
+		{"http", "/", http.StatusMethodNotAllowed},
+		{"proxy", "http://" + harness.SiteHost + "/", http.StatusProxyAuthRequired},
+	} {
+		t.Run(c.listener, func(t *testing.T) {
+			// The start of the body exceeds the server's buffer, so some of it stays unread in the socket.
+			conn := sendRaw(t, n.At(c.listener), fmt.Sprintf("POST %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 1000000\r\n\r\n%s",
+				c.target, harness.SiteHost, make([]byte, 16<<10)))
+
+			in := bufio.NewReader(conn)
+			answer, err := http.ReadResponse(in, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := io.ReadAll(in); err != nil || answer.StatusCode != c.status {
+				t.Errorf("got status %d and then error %v, want %d and no error", answer.StatusCode, err, c.status)
+			}
+		})
+	}
+}
