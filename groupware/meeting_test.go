@@ -455,3 +455,34 @@ func TestForcedMailOnlyUninvitesFromASeriesThatGoesOn(t *testing.T) {
 	f.sent = slices.DeleteFunc(f.sent, func(m Message) bool { return m.To[0] != gil })
 	f.mailed("METHOD:CANCEL", "RRULE:", "!STATUS:CANCELLED", "!"+zoe)
 }
+
+func TestForcedInvitationAlsoCancelsWhatTheGuestLoses(t *testing.T) {
+	const (
+		withGil = "ATTENDEE:mailto:" + gil + "\n"
+		moved   = second + byAnn + "DTSTART:20300114T120000Z\n"
+		third   = "UID:u\nRECURRENCE-ID:20300121T100000Z\nDTSTART:20300121T100000Z\nDURATION:PT1H\n" + byAnn
+		after   = weekly + byAnn + andThen + third + andThen + moved + "ATTENDEE;SCHEDULE-FORCE-SEND=REQUEST:mailto:" + gil
+	)
+
+	for _, c := range []struct{ name, before, lost string }{
+		{"the series", weekly + byAnn + withGil, "RRULE:"},
+		{"another instance", weekly + byAnn + andThen + third + withGil + andThen + moved + withGil, "RECURRENCE-ID:20300121"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := newFixture(t)
+			f.put("u", c.before)
+			f.sent = nil
+
+			f.put("u", after)
+			sent := slices.DeleteFunc(f.sent, func(m Message) bool { return m.To[0] != gil })
+			if len(sent) != 2 {
+				t.Fatalf("the guest got %d messages, want a cancellation and an invitation", len(sent))
+			}
+
+			f.sent = sent[:1]
+			f.mailed("METHOD:CANCEL", c.lost)
+			f.sent = sent[1:]
+			f.mailed("METHOD:REQUEST", "RECURRENCE-ID:20300114", "!"+c.lost)
+		})
+	}
+}

@@ -22,7 +22,7 @@ type Mail struct {
 // Mails returns what attendees have to be mailed for a message with news: each changed instance,
 // or the series if that has changed.
 func (s Scheduler) Mails(m *Message) []Mail {
-	if m.old == nil || cancelled(m.old) || m.forced && m.Method() == Request {
+	if m.old == nil || cancelled(m.old) {
 		return []Mail{whole(m.Calendar, calendar.Event{})}
 	}
 	had, has := m.old.Index(), m.current.Index()
@@ -33,6 +33,8 @@ func (s Scheduler) Mails(m *Message) []Mail {
 			mails = append(mails, whole(m.Calendar, calendar.Event{}))
 		}
 		return mails
+	case m.forced && m.Method() == Request:
+		return append(s.lostInstances(m, had, has), whole(m.Calendar, calendar.Event{}))
 	case master.Exists() && (!old.Exists() || outline(old) != outline(master)):
 		return []Mail{whole(m.Calendar, old)}
 	}
@@ -68,6 +70,17 @@ func (s Scheduler) instanceMails(m *Message, had, has calendar.Index) (mails []M
 		}
 	}
 	return mails, true
+}
+
+// lostInstances returns the cancellations that must accompany a mail with all events. A series needs none, since
+// it lists its deleted instances.
+func (s Scheduler) lostInstances(m *Message, had, has calendar.Index) []Mail {
+	if has[""].Exists() {
+		return nil
+	}
+
+	mails, _ := s.instanceMails(m, had, has) // it gives up only for a series
+	return slices.DeleteFunc(mails, func(mail Mail) bool { return mail.Method() != Cancel })
 }
 
 // instancesOf returns a function that describes each of the ids as an event of its own, or as the
