@@ -156,8 +156,9 @@ func NewServer(cfg Config) (*Server, error) {
 		handler = byHost(cfg.Hosts, handler, protect(pageless))
 	}
 
+	handler = challengeFirst(cfg.Challenge, cfg.unlessHalted(countStreams(handler)))
 	s.http = &http.Server{
-		Handler:               closeIfInterrupted(s.closeIfLeaving(cfg.Ready, challengeFirst(cfg.Challenge, cfg.unlessHalted(countStreams(handler))))),
+		Handler:               resetIfCutOff(closeIfInterrupted(s.closeIfLeaving(cfg.Ready, handler))),
 		ReadHeaderTimeout:     ReadHeaderTimeout,
 		ReadTimeout:           ReadTimeout,
 		WriteTimeout:          WriteTimeout,

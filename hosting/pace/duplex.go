@@ -104,8 +104,5 @@ func (e *Exchange) Abort() {
 	}
 	defer conn.Close()
 
-	if tcp := socket.Of(conn); tcp != nil {
-		_ = tcp.SetLinger(0) // fails only if the client has gone
-		tcp.Close()
-	}
+	socket.Reset(conn)
 }

@@ -2,10 +2,12 @@ package apps
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"syscall"
 	"testing"
 	"time"
 
@@ -55,5 +57,26 @@ func TestRefusalOfUnreadUploadEndsWithoutReset(t *testing.T) {
 				t.Errorf("got status %d and then error %v, want %d and no error", answer.StatusCode, err, c.status)
 			}
 		})
+	}
+}
+
+// An answer of HTTP/1.0 may have no length. Only the end of its connection then says whether it is whole.
+func TestCutOffAnswerOfApplicationEndsWithReset(t *testing.T) {
+	t.Parallel()
+	n := harness.NewSiteNode(t)
+	harness.SiteDeploy(n, harness.SiteFiles{"app.ts": `export default { fetch(request) {
+		let pulls = 0
+		return new Response(new ReadableStream({ pull(stream) {
+			if (++pulls < 4) stream.enqueue(new TextEncoder().encode('part'))
+			else if (request.url.endsWith('/whole')) stream.close()
+			else stream.error(new Error('broken'))
+		} }))
+	} }`})
+
+	for path, want := range map[string]error{"/whole": nil, "/broken": syscall.ECONNRESET} {
+		conn := sendRaw(t, n.At("http"), "GET "+path+" HTTP/1.0\r\nHost: "+harness.SiteHost+"\r\n\r\n")
+		if answer, err := io.ReadAll(conn); !errors.Is(err, want) {
+			t.Errorf("%s: got %q and error %v, want error %v", path, answer, err, want)
+		}
 	}
 }

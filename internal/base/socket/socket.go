@@ -20,20 +20,29 @@ func CloseWrite(conn net.Conn) error {
 		return c.CloseWrite()
 	}
 
-	if socket := Of(conn); socket != nil {
+	if socket := of(conn); socket != nil {
 		return socket.CloseWrite()
 	}
 	return errors.ErrUnsupported
 }
 
-// Of returns the socket below the wrappers of listeners, or nil. Some are other people's, and have no
+// Reset closes the socket of conn so that the other side gets an error, and not the end of its input. The caller
+// must still close conn.
+func Reset(conn net.Conn) {
+	if socket := of(conn); socket != nil {
+		_ = socket.SetLinger(0) // fails only if it is closed already
+		socket.Close()
+	}
+}
+
+// of returns the socket below the wrappers of listeners, or nil. Some are other people's, and have no
 // method that unwraps them.
-func Of(conn net.Conn) *net.TCPConn {
+func of(conn net.Conn) *net.TCPConn {
 	switch c := conn.(type) {
 	case *net.TCPConn:
 		return c
 	case *tls.Conn:
-		return Of(c.NetConn())
+		return of(c.NetConn())
 	}
 
 	wrapper := reflect.Indirect(reflect.ValueOf(conn))
@@ -43,7 +52,7 @@ func Of(conn net.Conn) *net.TCPConn {
 	for _, field := range wrapper.Fields() {
 		if field.CanInterface() {
 			if inner, is := field.Interface().(net.Conn); is {
-				return Of(inner)
+				return of(inner)
 			}
 		}
 	}
