@@ -2,5 +2,5 @@
 //
 // Goroutines have no priorities, so each step of a delivery would queue behind all site requests. A
 // [Gate] observes mail connections to learn when a command is being processed, and pauses busy
-// sites meanwhile. The package imports no other Trivet package.
+// sites meanwhile.
 package priority

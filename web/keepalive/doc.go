@@ -9,5 +9,5 @@
 // The package has no parser of its own, so it cannot disagree with net/http on where a request
 // ends. A header is either read by [http.ReadRequest], or equals the previous header except for the
 // digits of Content-Length. At the first unusual request, the connection goes back to net/http with
-// that request unread. The package imports no other Trivet package.
+// that request unread.
 package keepalive

@@ -38,7 +38,7 @@ func stream(ctx context.Context, w http.ResponseWriter, session storage.SQLSessi
 	}
 
 	if end := sink.end(err); end != nil || err != nil {
-		_ = http.NewResponseController(w).Flush() // deliver the error before aborting
+		_ = http.NewResponseController(w).Flush() // the error goes first, though the reset that ends HTTP/1.0 may drop it
 		panic(http.ErrAbortHandler)               // so that a partial result is never mistaken for a whole one
 	}
 	return nil
