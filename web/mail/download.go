@@ -103,7 +103,9 @@ func (m *reader) servePart(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	if r.URL.Query().Get("view") == "1" && n.part.IsPicture() {
 		w.Header().Set("Content-Disposition", disposition("inline", name))
 	}
-	_, _ = io.Copy(w, decodedPart(c.Body, n.part)) // fails only when the client has gone away
+	if _, err := io.Copy(w, decodedPart(c.Body, n.part)); err != nil {
+		panic(http.ErrAbortHandler) // so that the download does not look complete
+	}
 	return nil
 }
 
