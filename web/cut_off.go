@@ -20,7 +20,7 @@ func resetIfCutOff(next http.Handler) http.Handler {
 		returned := false
 		defer func() {
 			if conn, known := r.Context().Value(connKey{}).(net.Conn); known && !returned {
-				socket.Reset(conn)
+				socket.Reset(conn, r.TLS != nil)
 			}
 		}()
 

@@ -104,5 +104,5 @@ func (e *Exchange) Abort() {
 	}
 	defer conn.Close()
 
-	socket.Reset(conn)
+	socket.Reset(conn, e.request.TLS != nil)
 }

@@ -2,6 +2,8 @@ package apps
 
 import (
 	"bufio"
+	"bytes"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -78,5 +80,13 @@ func TestCutOffAnswerOfApplicationEndsWithReset(t *testing.T) {
 		if answer, err := io.ReadAll(conn); !errors.Is(err, want) {
 			t.Errorf("%s: got %q and error %v, want error %v", path, answer, err, want)
 		}
+	}
+
+	// Below TLS, nginx takes a reset for the end of an answer, so TLS itself must fail.
+	conn := tls.Client(sendRaw(t, n.At("https"), ""), &tls.Config{ServerName: harness.SiteHost, InsecureSkipVerify: true})
+	io.WriteString(conn, "GET /broken HTTP/1.0\r\nHost: "+harness.SiteHost+"\r\n\r\n")
+	answer, err := io.ReadAll(conn)
+	if _, invalid := errors.AsType[tls.RecordHeaderError](err); !invalid || !bytes.HasSuffix(answer, []byte("part")) {
+		t.Errorf("with TLS: got %q and error %v, want some parts and an invalid record", answer, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"reflect"
+	"time"
 )
 
 // CloseWrite tells the other side that no more data will come, and leaves the connection open for reading.
@@ -28,12 +29,23 @@ func CloseWrite(conn net.Conn) error {
 
 // Reset closes the socket of conn so that the other side gets an error, and not the end of its input. The caller
 // must still close conn.
-func Reset(conn net.Conn) {
-	if socket := of(conn); socket != nil {
-		_ = socket.SetLinger(0) // fails only if it is closed already
-		socket.Close()
+//
+// Below TLS, nginx takes even a reset for the end. A secured connection therefore first gets an invalid record, if
+// there is room for it.
+func Reset(conn net.Conn, secured bool) {
+	socket := of(conn)
+	if socket == nil {
+		return
 	}
+
+	if secured && socket.SetWriteDeadline(time.Now().Add(time.Second)) == nil {
+		_, _ = socket.Write(make([]byte, recordHeaderSize))
+	}
+	_ = socket.SetLinger(0) // fails only if it is closed already
+	socket.Close()
 }
+
+const recordHeaderSize = 5
 
 // of returns the socket below the wrappers of listeners, or nil. Some are other people's, and have no
 // method that unwraps them.
