@@ -486,3 +486,18 @@ func TestForcedInvitationAlsoCancelsWhatTheGuestLoses(t *testing.T) {
 		})
 	}
 }
+
+func TestInvitationNamesTheInstanceThatTakesPlace(t *testing.T) {
+	const (
+		withGil   = "ATTENDEE:mailto:" + gil + "\n"
+		cancelled = second + byAnn + withGil + "DTSTART:20300114T100000Z\nSTATUS:CANCELLED\n"
+		third     = "UID:u\nRECURRENCE-ID:20300121T100000Z\nDTSTART:20300121T100000Z\nDURATION:PT1H\n" + byAnn + withGil
+	)
+	f := newFixture(t)
+	f.put("u", weekly+byAnn+andThen+cancelled)
+	f.sent = nil
+
+	f.put("u", weekly+byAnn+andThen+cancelled+andThen+third)
+	f.sent = slices.DeleteFunc(f.sent, func(m Message) bool { return m.To[0] != gil })
+	f.mailed("METHOD:REQUEST", "2030-01-21", "!2030-01-14")
+}

@@ -49,8 +49,20 @@ func (s Scheduler) Mails(m *Message) []Mail {
 func whole(c *calendar.Calendar, before calendar.Event) Mail {
 	if c = c.Clone(); c.Master().Exists() {
 		c.Master().Set(complete, "TRUE")
+	} else if c.Method() == Request {
+		cancelledLast(c)
 	}
 	return Mail{c, before}
+}
+
+// cancelledLast moves the cancelled instances to the end, since a mail's text is about its first event.
+func cancelledLast(c *calendar.Calendar) {
+	for _, e := range c.Events() {
+		if e.Cancelled() {
+			i := slices.Index(c.Children, e.Component)
+			c.Children = append(slices.Delete(c.Children, i, i+1), e.Component)
+		}
+	}
 }
 
 // instanceMails returns a mail for each instance that differs. It gives up if there are so many
