@@ -1,6 +1,7 @@
 package mail
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -346,9 +347,31 @@ func (m *mailModel) contents(chosen func(*modelCopy) bool) (ids []string) {
 // checkConversation expects the page of a message to show its thread from all mailboxes.
 func (m *mailModel) checkConversation(r *mailReader, c *modelCopy) {
 	shown := r.webConversation(c)
-	m.same("the conversation of "+c.key(), // a content is shown once for all its copies
-		m.contents(func(other *modelCopy) bool { return slices.Contains(shown, other.key()) }),
-		m.contents(func(other *modelCopy) bool { return other.thread == c.thread }))
+	got := m.contents(func(other *modelCopy) bool { return slices.Contains(shown, other.key()) }) // once for all copies
+	m.same("the conversation of "+c.key(), got, m.newestOfThread(c.modelMessage, got))
+}
+
+// maxConversation is the number of messages on the page of a conversation.
+const maxConversation = 100
+
+// newestOfThread returns the Message-IDs on the page of a message: its own, and the newest of its thread. Among
+// messages of the same time, any choice is right, so it prefers those that are shown.
+func (m *mailModel) newestOfThread(opened *modelMessage, shown []string) []string {
+	var others []*modelMessage
+	for _, c := range m.copies {
+		if c.thread == opened.thread && c.modelMessage != opened && !slices.Contains(others, c.modelMessage) {
+			others = append(others, c.modelMessage)
+		}
+	}
+	slices.SortFunc(others, func(a, b *modelMessage) int {
+		return cmp.Or(b.received.Compare(a.received), slices.Index(shown, b.id())-slices.Index(shown, a.id()))
+	})
+
+	ids := []string{opened.id()}
+	for _, other := range others[:min(len(others), maxConversation-1)] {
+		ids = append(ids, other.id())
+	}
+	return ids
 }
 
 // checkThreadCommand copies all messages into one mailbox, since THREAD sees only one.

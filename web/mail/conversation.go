@@ -25,6 +25,7 @@ type conversation struct {
 	ID        string // as that of its row
 	Subject   string
 	Messages  []messageView
+	Omitted   int           // earlier messages beyond [MaxThread]
 	copies    []messageView // of Messages, which are not shown
 	Drafts    []draftLink   // the visitor's unfinished replies
 	Folder    folder        // of the requested message
@@ -174,6 +175,7 @@ func (m *reader) readConversation(
 	if err != nil {
 		return nil, err
 	}
+	c.Omitted = max(0, len(thread)-MaxThread)
 	c.addDrafts(messages, p.List.replies)
 	open := []service.Ref{ref}
 	if p.List.query.Filter != nil && p.List.Label() == "" {
