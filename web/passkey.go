@@ -41,8 +41,8 @@ func (s *Shell) loginParty(r *http.Request) (*webauthn.WebAuthn, error) {
 func newRelyingParty(r *http.Request) (*webauthn.WebAuthn, error) {
 	name := hostname(r.Host)
 	scheme := "https"
-	if r.TLS == nil {
-		scheme = "http"
+	if r.TLS == nil && (name == "localhost" || strings.HasSuffix(name, ".localhost")) {
+		scheme = "http" // under any other name, a browser offers passkeys only with TLS
 	}
 	return webauthn.New(&webauthn.Config{RPID: name, RPDisplayName: "Trivet · " + name, RPOrigins: []string{scheme + "://" + strings.ToLower(r.Host)},
 		AuthenticatorSelection: protocol.AuthenticatorSelection{ResidentKey: protocol.ResidentKeyRequirementDiscouraged, UserVerification: protocol.VerificationPreferred}})
@@ -131,6 +131,14 @@ func marshalChallenge(name string, question any, session webauthn.SessionData) (
 	return json.Marshal(passkeyChallenge{Name: name, Options: options, Session: session})
 }
 
+// anyKeyOrder accepts the authenticators that do not sort the keys of their CBOR maps.
+var anyKeyOrder = protocol.WithResponsePolicy(protocol.ResponsePolicy{AllowNonCanonicalKeyOrder: true})
+
+// parseNewPasskey parses the browser's response to the challenge of an enrolment.
+func parseNewPasskey(answer string) (*protocol.ParsedCredentialCreationData, error) {
+	return protocol.ParseCredentialCreationResponseBytes([]byte(answer), anyKeyOrder)
+}
+
 // verifyPasskey reports whether one of the account's passkeys signed the challenge in data. If so, it
 // sets use.Factor and use.Counter for the caller to store. Any error, or a sign of a cloned key, gives
 // false.
@@ -145,7 +153,7 @@ func (s *Shell) verifyPasskey(r *http.Request, who auth.Identity, have storage.S
 		return false
 	}
 
-	parsed, err := protocol.ParseCredentialRequestResponseBytes([]byte(answer))
+	parsed, err := protocol.ParseCredentialRequestResponseBytes([]byte(answer), anyKeyOrder)
 	if err != nil {
 		return false
 	}

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/go-webauthn/webauthn/protocol"
 	"github.com/go-webauthn/webauthn/webauthn"
 	"github.com/pquerna/otp"
 	"github.com/pquerna/otp/totp"
@@ -373,12 +372,7 @@ func (s *Shell) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 		return err
 	}
 
-	var excluded []protocol.CredentialDescriptor
-	for _, key := range u.keys {
-		excluded = append(excluded, key.Descriptor())
-	}
-
-	question, session, err := relyingParty.BeginRegistration(u, webauthn.WithExclusions(excluded))
+	question, session, err := relyingParty.BeginRegistration(u) // it excludes the user's passkeys
 	if err != nil {
 		return err
 	}
@@ -424,7 +418,7 @@ func (s *Shell) addPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 		return err
 	}
 
-	parsed, err := protocol.ParseCredentialCreationResponseBytes([]byte(r.PostFormValue("passkey")))
+	parsed, err := parseNewPasskey(r.PostFormValue("passkey"))
 	if err != nil || relyingParty == nil {
 		return s.renderPasskey(w, r, v, "security.passkey-refused", http.StatusBadRequest)
 	}
