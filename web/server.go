@@ -158,7 +158,7 @@ func NewServer(cfg Config) (*Server, error) {
 
 	handler = challengeFirst(cfg.Challenge, cfg.unlessHalted(countStreams(handler)))
 	s.http = &http.Server{
-		Handler:               resetIfCutOff(closeIfInterrupted(s.closeIfLeaving(cfg.Ready, handler))),
+		Handler:               abortIfCutOff(closeIfInterrupted(s.closeIfLeaving(cfg.Ready, handler))),
 		ReadHeaderTimeout:     ReadHeaderTimeout,
 		ReadTimeout:           ReadTimeout,
 		WriteTimeout:          WriteTimeout,

@@ -90,7 +90,7 @@ func (e *Exchange) stopReading() {
 }
 
 // Abort marks the response as cut off, before the handler panics. A response of HTTP/1.0 may end where its
-// connection does, so that connection is reset.
+// connection does, so that connection is ended with an error.
 func (e *Exchange) Abort() {
 	e.Aborted = true
 	if e.request == nil || e.request.ProtoAtLeast(1, 1) {
@@ -104,5 +104,5 @@ func (e *Exchange) Abort() {
 	}
 	defer conn.Close()
 
-	socket.Reset(conn, e.request.TLS != nil)
+	socket.Abort(conn, e.request.TLS != nil)
 }

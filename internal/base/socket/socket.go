@@ -27,25 +27,35 @@ func CloseWrite(conn net.Conn) error {
 	return errors.ErrUnsupported
 }
 
-// Reset closes the socket of conn so that the other side gets an error, and not the end of its input. The caller
+// Abort closes the socket of conn so that the other side gets an error, and not the end of its input. The caller
 // must still close conn.
 //
-// Below TLS, nginx takes even a reset for the end. A secured connection therefore first gets an invalid record, if
-// there is room for it.
-func Reset(conn net.Conn, secured bool) {
+// A plain connection is reset. Below TLS, nginx takes even a reset for the end, so a secured connection ends with
+// an invalid record instead. A reset would discard that record if it still waits to be sent.
+func Abort(conn net.Conn, secured bool) {
 	socket := of(conn)
 	if socket == nil {
 		return
 	}
+	defer socket.Close()
 
-	if secured && socket.SetWriteDeadline(time.Now().Add(time.Second)) == nil {
-		_, _ = socket.Write(make([]byte, recordHeaderSize))
+	if !secured || writeInvalidRecord(socket) != nil {
+		_ = socket.SetLinger(0) // fails only if it is closed already
 	}
-	_ = socket.SetLinger(0) // fails only if it is closed already
-	socket.Close()
 }
 
-const recordHeaderSize = 5
+// recordWait is how long an invalid record waits for room in the socket's buffer.
+const recordWait = 10 * time.Second
+
+func writeInvalidRecord(socket *net.TCPConn) error {
+	if err := socket.SetWriteDeadline(time.Now().Add(recordWait)); err != nil {
+		return err
+	}
+
+	var header [5]byte // no record has type 0
+	_, err := socket.Write(header[:])
+	return err
+}
 
 // of returns the socket below the wrappers of listeners, or nil. Some are other people's, and have no
 // method that unwraps them.
