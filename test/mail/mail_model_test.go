@@ -347,31 +347,30 @@ func (m *mailModel) contents(chosen func(*modelCopy) bool) (ids []string) {
 // checkConversation expects the page of a message to show its thread from all mailboxes.
 func (m *mailModel) checkConversation(r *mailReader, c *modelCopy) {
 	shown := r.webConversation(c)
-	got := m.contents(func(other *modelCopy) bool { return slices.Contains(shown, other.key()) }) // once for all copies
-	m.same("the conversation of "+c.key(), got, m.newestOfThread(c.modelMessage, got))
+	want := m.conversation(c)
+	m.same("the conversation of "+c.key(), // a content is shown once for all its copies
+		m.contents(func(other *modelCopy) bool { return slices.Contains(shown, other.key()) }),
+		m.contents(func(other *modelCopy) bool { return slices.Contains(want, other) }))
 }
 
-// maxConversation is the number of messages on the page of a conversation.
+// maxConversation is the number of places on the page of a conversation.
 const maxConversation = 100
 
-// newestOfThread returns the Message-IDs on the page of a message: its own, and the newest of its thread. Among
-// messages of the same time, any choice is right, so it prefers those that are shown.
-func (m *mailModel) newestOfThread(opened *modelMessage, shown []string) []string {
-	var others []*modelMessage
+// conversation returns the opened copy and the newest of its thread. Each copy in its mailbox takes a place, and
+// so does each message that is only elsewhere.
+func (m *mailModel) conversation(opened *modelCopy) []*modelCopy {
+	var others []*modelCopy
 	for _, c := range m.copies {
-		if c.thread == opened.thread && c.modelMessage != opened && !slices.Contains(others, c.modelMessage) {
-			others = append(others, c.modelMessage)
+		here := func(o *modelCopy) bool { return o.number == c.number && o.mailbox == opened.mailbox }
+		same := func(o *modelCopy) bool { return o.number == c.number }
+		if c.thread == opened.thread && c != opened &&
+			(here(c) || !slices.ContainsFunc(m.copies, here) && !slices.ContainsFunc(others, same)) {
+			others = append(others, c)
 		}
 	}
-	slices.SortFunc(others, func(a, b *modelMessage) int {
-		return cmp.Or(b.received.Compare(a.received), slices.Index(shown, b.id())-slices.Index(shown, a.id()))
-	})
 
-	ids := []string{opened.id()}
-	for _, other := range others[:min(len(others), maxConversation-1)] {
-		ids = append(ids, other.id())
-	}
-	return ids
+	slices.SortFunc(others, func(a, b *modelCopy) int { return cmp.Or(b.received.Compare(a.received), b.number-a.number) })
+	return append(others[:min(len(others), maxConversation-1)], opened)
 }
 
 // checkThreadCommand copies all messages into one mailbox, since THREAD sees only one.

@@ -25,7 +25,7 @@ type conversation struct {
 	ID        string // as that of its row
 	Subject   string
 	Messages  []messageView
-	Omitted   int           // earlier messages beyond [MaxThread]
+	Omitted   int           // messages beyond [MaxThread]
 	copies    []messageView // of Messages, which are not shown
 	Drafts    []draftLink   // the visitor's unfinished replies
 	Folder    folder        // of the requested message

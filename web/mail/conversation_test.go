@@ -70,5 +70,5 @@ func TestOldMessageOfALongConversation(t *testing.T) {
 	if len(ids) != MaxThread || ids[0] != "first" || ids[MaxThread-1] != "r99" {
 		t.Errorf("shown: %v", ids)
 	}
-	h.has(h.page(h.box("INBOX")+"/1"), "Earlier messages that are not shown here: 1.")
+	h.has(h.page(h.box("INBOX")+"/1"), "Messages that are not shown here: 1.")
 }
