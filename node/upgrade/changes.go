@@ -81,7 +81,8 @@ func (t *trial) run(ctx context.Context) ([]string, error) {
 	err := errors.Join(t.sites(ctx), t.applications(ctx), t.scripts(ctx), t.databases(ctx), t.savedQueries(ctx),
 		t.addresses(ctx), t.rspamd(ctx), t.affectedData(ctx), t.forwardingRules(ctx), t.keepingScripts(ctx),
 		t.sendmail(ctx), t.delegatedCalendars(ctx), t.backupSchedules(ctx), t.importedCertificate(ctx),
-		t.challengingAccounts(ctx), t.unmarkedLeavers(ctx), t.removedSharers(ctx), t.fewerConnections(ctx))
+		t.challengingAccounts(ctx), t.unmarkedLeavers(ctx), t.removedSharers(ctx), t.fewerConnections(ctx),
+		t.weakPasskeys(ctx))
 	return t.lines, errors.Join(err, ctx.Err())
 }
 
