@@ -31,7 +31,7 @@ func CloseWrite(conn net.Conn) error {
 // must still close conn.
 //
 // A plain connection is reset. Below TLS, nginx takes even a reset for the end, so a secured connection ends with
-// an invalid record instead. A reset would discard that record if it still waits to be sent.
+// an invalid record, and is reset only if that cannot be written. A reset discards what still waits to be sent.
 func Abort(conn net.Conn, secured bool) {
 	socket := of(conn)
 	if socket == nil {
@@ -52,8 +52,8 @@ func writeInvalidRecord(socket *net.TCPConn) error {
 		return err
 	}
 
-	var header [5]byte // no record has type 0
-	_, err := socket.Write(header[:])
+	// These zeros spoil even the longest record that a failed write has left unfinished. No record has type 0.
+	_, err := socket.Write(make([]byte, 20<<10))
 	return err
 }
 
