@@ -40,7 +40,7 @@ const (
 	MaxPaste      = 4 << 20               // bytes of pasted HTML
 	UploadTime    = 10 * time.Minute      // time limit for receiving an upload
 	DownloadTime  = time.Hour             // time limit for sending a message's files
-	MaxThread     = 100                   // messages of a thread that are shown, the newest
+	MaxThread     = 100                   // messages of a thread that are shown: the opened one and the newest
 	MaxSelected   = 5000                  // messages in one action or search
 	UndoTime      = 10 * time.Second      // delay before a message is sent, during which it can be recalled
 	MaxRecipients = service.MaxRecipients // per message
