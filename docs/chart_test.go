@@ -55,7 +55,7 @@ func comparisons(t *testing.T) (all []comparison) {
 
 // The chart's measures, in pixels. Its scale is logarithmic, so that half and twice the speed have equal bars.
 const (
-	chartWidth = 720
+	chartWidth = 780
 	rowHeight  = 22
 	axisX      = 460
 	doubling   = 85
