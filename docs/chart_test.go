@@ -55,7 +55,8 @@ func comparisons(t *testing.T) (all []comparison) {
 
 // The chart's measures, in pixels. Its scale is logarithmic, so that half and twice the speed have equal bars.
 const (
-	chartWidth = 780
+	leastWidth = 720
+	labelWidth = 60 // of a speed, with its margins
 	rowHeight  = 22
 	axisX      = 460
 	doubling   = 85
@@ -71,7 +72,7 @@ const chartFrame = `<svg xmlns="http://www.w3.org/2000/svg" width="%[1]d" height
 
 func chartOf(all []comparison) string {
 	var rows strings.Builder
-	y := rowHeight
+	width, y := leastWidth, rowHeight
 	for i, c := range all {
 		if i == 0 || c.peer != all[i-1].peer {
 			y += rowHeight + 6
@@ -80,13 +81,17 @@ func chartOf(all []comparison) string {
 
 		y += rowHeight
 		rows.WriteString(c.bar(y))
+		width = max(width, int(c.end())+labelWidth)
 	}
-	return fmt.Sprintf(chartFrame, chartWidth, y+rowHeight, axisX, rows.String())
+	return fmt.Sprintf(chartFrame, width, y+rowHeight, axisX, rows.String())
 }
+
+// end returns the x at which the bar ends.
+func (c comparison) end() float64 { return axisX + doubling*math.Log2(c.speed) }
 
 // bar returns the label, the bar and the figure on the baseline y.
 func (c comparison) bar(y int) string {
-	end := axisX + doubling*math.Log2(c.speed)
+	end := c.end()
 	colour := "#2b5fa8"
 	if c.speed < 1 {
 		colour = "#b23c0b"
