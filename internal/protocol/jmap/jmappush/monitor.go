@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -91,12 +92,7 @@ func (m *monitor) run(ctx context.Context, send func(stateChange) error) error {
 	defer cancel()
 	w := watches{m.store, map[int64]bool{}, make(chan struct{}, 1)}
 	for ctx.Err() == nil {
-		u, err := m.session(ctx)
-		if err != nil {
-			return err
-		}
-		w.add(ctx, u.Accounts())
-		change, err := changesSince(ctx, u, m.types, m.pushState)
+		change, err := m.read(ctx, w)
 		if err == nil && len(change.Changed) > 0 {
 			err = send(change)
 		}
@@ -107,6 +103,29 @@ func (m *monitor) run(ctx context.Context, send func(stateChange) error) error {
 		w.wait(ctx)
 	}
 	return ctx.Err()
+}
+
+// read returns what has changed in the accounts of the current session, and watches them. If a share ends after
+// the session was made, its states cannot be read. So a failure counts only if the accounts are still the same.
+func (m *monitor) read(ctx context.Context, w watches) (stateChange, error) {
+	var tried []int64
+	var failure error
+	for {
+		u, err := m.session(ctx)
+		if err != nil {
+			return stateChange{}, err
+		}
+		if slices.Equal(u.Accounts(), tried) { // a session has at least its own account
+			return stateChange{}, failure
+		}
+
+		w.add(ctx, u.Accounts())
+		change, err := changesSince(ctx, u, m.types, m.pushState)
+		if err == nil {
+			return change, nil
+		}
+		tried, failure = u.Accounts(), err
+	}
 }
 
 // watches joins the change signals of several accounts.

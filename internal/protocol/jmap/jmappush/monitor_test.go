@@ -1,0 +1,41 @@
+package jmappush
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+
+	"trivet/internal/protocol/jmap"
+)
+
+func TestStreamOutlivesAShareThatEndsDuringAReading(t *testing.T) {
+	f := newFixture(t)
+	bob := f.Bob.Account.ID
+
+	var ending, ended atomic.Bool
+	accounts := func(context.Context, *jmap.User) ([]jmap.Access, error) {
+		if ended.Load() {
+			return nil, nil
+		}
+		return []jmap.Access{{Account: bob}}, nil
+	}
+	state := func(context.Context, *jmap.User, int64) (string, error) {
+		if ending.Load() {
+			ended.Store(true)
+			return "", errors.New("nothing is shared with you")
+		}
+		return "0", nil
+	}
+	f.Server.Add(jmap.Module{URI: "urn:share", Accounts: accounts, States: map[string]jmap.StateFunc{"Shared": state}})
+
+	next := events(f.Ann, "")
+	ending.Store(true)
+	f.deliver()
+
+	event := next()
+	if event == nil {
+		t.Fatal("the stream has ended, want an event")
+	}
+	f.match([]byte(event["data"]), f.counted())
+}
