@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +20,7 @@ const (
 	// the loss of the quorum.
 	reviewInterval = time.Minute
 	maxTypes       = 64
+	maxReadings    = 3 // that fail in a row
 )
 
 // stateChange is a StateChange object (RFC 8620 section 7.1).
@@ -106,25 +106,19 @@ func (m *monitor) run(ctx context.Context, send func(stateChange) error) error {
 }
 
 // read returns what has changed in the accounts of the current session, and watches them. If a share ends after
-// the session was made, its states cannot be read. So a failure counts only if the accounts are still the same.
+// the session was made, its states cannot be read, so a failed reading is repeated with a new session.
 func (m *monitor) read(ctx context.Context, w watches) (stateChange, error) {
-	var tried []int64
-	var failure error
-	for {
+	for try := 1; ; try++ {
 		u, err := m.session(ctx)
 		if err != nil {
 			return stateChange{}, err
 		}
-		if slices.Equal(u.Accounts(), tried) { // a session has at least its own account
-			return stateChange{}, failure
-		}
 
 		w.add(ctx, u.Accounts())
 		change, err := changesSince(ctx, u, m.types, m.pushState)
-		if err == nil {
-			return change, nil
+		if err == nil || try == maxReadings {
+			return change, err
 		}
-		tried, failure = u.Accounts(), err
 	}
 }
 

@@ -28,6 +28,9 @@ func TestStreamOutlivesAShareThatEndsDuringAReading(t *testing.T) {
 		return "0", nil
 	}
 	f.Server.Add(jmap.Module{URI: "urn:share", Accounts: accounts, States: map[string]jmap.StateFunc{"Shared": state}})
+	f.Server.Add(jmap.Module{URI: "urn:lasting", Accounts: func(context.Context, *jmap.User) ([]jmap.Access, error) {
+		return []jmap.Access{{Account: bob}}, nil // like an address book that stays shared
+	}})
 
 	next := events(f.Ann, "")
 	ending.Store(true)
