@@ -42,3 +42,26 @@ func TestStreamOutlivesAShareThatEndsDuringAReading(t *testing.T) {
 	}
 	f.match([]byte(event["data"]), f.counted())
 }
+
+func TestStreamEndsIfItsStatesStayUnreadable(t *testing.T) {
+	f := newFixture(t)
+
+	var failures atomic.Int32
+	var failing atomic.Bool
+	state := func(context.Context, *jmap.User, int64) (string, error) {
+		// It recovers just too late, so that a stream which tries on gets an event.
+		if failing.Load() && failures.Add(1) <= maxReadings {
+			return "", errors.New("the disk has failed")
+		}
+		return "0", nil
+	}
+	f.Server.Add(jmap.Module{URI: "urn:failing", Accounts: jmap.OwnAccount(nil), States: map[string]jmap.StateFunc{"Failing": state}})
+
+	next := events(f.Ann, "")
+	failing.Store(true)
+	f.deliver()
+
+	if event := next(); event != nil {
+		t.Errorf("got %v, want the end of the stream", event)
+	}
+}
