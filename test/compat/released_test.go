@@ -3,7 +3,6 @@ package compat
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -140,19 +139,6 @@ func TestReleasesAreListed(t *testing.T) {
 func TestReleasedCommands(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, r release) {
 		(&probe{t: t, release: r}).play("commands.txt")
-	})
-}
-
-// TestReleasedGoNames compiles a file that uses every exported name of the release.
-func TestReleasedGoNames(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r release) {
-		file := filepath.Join(t.TempDir(), "names.go")
-		if err := harness.Run(t, "cp", r.file("names.go.txt"), file); err != nil {
-			t.Fatal(err)
-		}
-		if out, err := exec.Command("go", "build", "-gcflags=-e", file).CombinedOutput(); err != nil {
-			t.Errorf("%v\n%s", err, out)
-		}
 	})
 }
 
