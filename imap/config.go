@@ -55,6 +55,13 @@ type Store interface {
 	Copy(ctx context.Context, src int64, uids []storage.Range, dst int64) (storage.Copied, error)
 	Move(ctx context.Context, src int64, uids []storage.Range, dst int64) (storage.Copied, error)
 	Expunge(ctx context.Context, mailbox int64, uids []storage.Range) ([]uint32, error)
+	Excerpts(kind string) *storage.Excerpts
+	AccountByAddress(ctx context.Context, address string) (storage.Account, error)
+	KeepsURLKeys() bool
+	URLKey(ctx context.Context, account, mailbox int64) ([]byte, error)
+	MakeURLKey(ctx context.Context, account, mailbox int64, replace bool) ([]byte, error)
+	RemoveURLKeys(ctx context.Context, account int64) error
+	URLSubmitters(ctx context.Context) ([]string, error)
 }
 
 // Authenticator verifies a client's credentials. [auth.Authenticator] implements it and throttles

@@ -8,9 +8,7 @@ import (
 	"time"
 
 	"trivet/auth"
-	"trivet/imap/internal/fetch"
 	"trivet/imap/internal/recent"
-	"trivet/imap/internal/urlauth"
 	"trivet/internal/protocol/mailconn"
 )
 
@@ -24,10 +22,6 @@ type Server struct {
 	limits Limits
 	conns  *mailconn.Server
 	claims *recent.Claims
-
-	// The optional methods of cfg.Store. Each field is nil if the store lacks them.
-	excerpts fetch.ExcerptStore
-	urlKeys  urlauth.KeyStore
 }
 
 // NewServer returns a Server. Call Serve to start it.
@@ -43,10 +37,6 @@ func NewServer(cfg Config) *Server {
 	}
 
 	srv := &Server{cfg: cfg, limits: cfg.Limits.withDefaults()}
-
-	// Store is a released interface, so it cannot gain these methods.
-	srv.excerpts, _ = cfg.Store.(fetch.ExcerptStore)
-	srv.urlKeys, _ = cfg.Store.(urlauth.KeyStore)
 
 	srv.conns = mailconn.NewServer(
 		mailconn.Config{Auth: cfg.Auth, TLS: cfg.TLS, Logger: cfg.Logger, Limits: cfg.Limits.connection()},

@@ -83,9 +83,9 @@ func (s *session) assemble() {
 	claims := s.server.claims
 	s.folders = folder.New(&s.Client, store, claims)
 	s.selection = selection.New(&s.Client, store, claims, s)
-	s.fetcher = fetch.New(s.selection, store, s.server.excerpts)
+	s.fetcher = fetch.New(s.selection, store)
 	s.searcher = search.New(s.selection, store, s.folders)
-	s.urls = urlauth.New(&s.Client, store, s.server.urlKeys, s.folders, s.server.cfg.Clock)
+	s.urls = urlauth.New(&s.Client, store, s.folders, s.server.cfg.Clock)
 	s.editor = edit.New(s.selection, store, s.folders, s.urls, s.finishHeld)
 	s.notifier = notify.New(s.selection, store, s.folders, s.fetcher)
 }

@@ -71,7 +71,7 @@ func plainValue(r zone.Record) web.SetupValue {
 	return v
 }
 
-// Certificate implements [web.SetupCertifier].
+// Certificate implements [web.SetupDesk].
 func (b setupBackend) Certificate(ctx context.Context) (web.SetupCertificate, error) {
 	host := b.node.PublicName()
 	s, err := b.node.certs.StatusOf(ctx, host)
@@ -79,7 +79,7 @@ func (b setupBackend) Certificate(ctx context.Context) (web.SetupCertificate, er
 		Issued: s.Issued, Problem: s.Problem}, err
 }
 
-// OrderCertificate implements [web.SetupCertifier].
+// OrderCertificate implements [web.SetupDesk].
 func (b setupBackend) OrderCertificate(ctx context.Context, by storage.Account) error {
 	return administration{b.node, b.node.operations()}.Operate(ctx, by, "certificate.acme",
 		certs.ACMEChange{Agreed: new(true)}, &certs.ACMESettings{})

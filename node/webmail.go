@@ -1,8 +1,9 @@
 package node
 
 import (
+	"trivet/internal/feature/correction"
 	"trivet/internal/mail/imageproxy"
-	"trivet/node/antispam"
+	"trivet/internal/mail/later"
 	"trivet/node/transfer"
 	senders "trivet/spam/sender"
 	"trivet/web/fetching"
@@ -30,18 +31,14 @@ func (n *Node) mountWebmail() (err error) {
 		Clock:  n.Now,
 		Memory: n.Memory,
 
-		Service:    n.mail,
-		Calendars:  n.calendars.Service,
-		Challenged: n.spam.Challenged,
-		Images:     imageproxy.New(n.Egress().Client(), n.Secret(settingImageKey), n.Now),
+		Service:     n.mail,
+		Scheduled:   later.New(n.Store),
+		Corrections: &correction.Service{Store: n.Store, Now: n.Now, Log: n.Log},
+		Calendars:   n.calendars.Service,
+		Challenged:  n.spam.Challenged,
+		Images:      imageproxy.New(n.Egress().Client(), n.Secret(settingImageKey), n.Now),
 	})
 	return err
-}
-
-// linkPages is the backend of the pages that signed links open.
-type linkPages struct {
-	antispam.Backend
-	release.Lists
 }
 
 func (n *Node) mountFetching() error {
@@ -57,6 +54,5 @@ func (n *Node) mountSieve() error {
 // mountLinks mounts the pages that signed links open: those of the spam filter, and those for leaving a
 // list.
 func (n *Node) mountLinks() error {
-	links := linkPages{n.spam.Backend(), n.dbmail.Lists(n.outbound.Unsubscriber())}
-	return release.Mount(n.shell, links, senders.ProofBits)
+	return release.Mount(n.shell, n.spam.Backend(), n.dbmail.Lists(n.outbound.Unsubscriber()), senders.ProofBits)
 }

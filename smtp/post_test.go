@@ -75,10 +75,10 @@ func TestPost(t *testing.T) {
 		}
 	}
 
-	err = server.CheckPost(Post{Who: auth.Identity{AccountID: alice.ID, Address: alice.Address}, Sender: alice.Address, To: []string{"nobody@example.org"}})
+	err = post(func(p *Post) { p.To = []string{"nobody@example.org"} })
 	var unknown *PostError
 	if !errors.As(err, &unknown) || unknown.Status != "5.1.1" || unknown.Recipient != "nobody@example.org" {
-		t.Errorf("the check says %#v", err)
+		t.Errorf("got %#v, want 5.1.1 for nobody@example.org", err)
 	}
 	if len(f.queued(t)) != 1 {
 		t.Error("what was refused is queued")

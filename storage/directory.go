@@ -60,6 +60,8 @@ const (
 	PendingTOTP    = directory.PendingTOTP
 	PendingPasskey = directory.PendingPasskey
 	PendingSetup   = directory.PendingSetup
+	MaxAliasTargets = directory.MaxAliasTargets
+	MaxForwards = directory.MaxForwards
 )
 
 // CanonicalDomain calls [directory.CanonicalDomain].

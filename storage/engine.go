@@ -89,13 +89,14 @@ const (
 	DefaultPackBytes = engine.DefaultPackBytes
 
 	TransactionWindow = engine.TransactionWindow
+	MaxSettingName = engine.MaxSettingName
 )
 
 // KindOf calls [engine.KindOf].
 func KindOf(err error) Kind { return engine.KindOf(err) }
 
 // NewStreamParts calls [engine.NewStreamParts].
-func NewStreamParts(r io.Reader) *StreamParts { return engine.NewStreamParts(r) }
+func NewStreamParts(r io.Reader) *engine.StreamParts { return engine.NewStreamParts(r) }
 
 // IsDiskFull calls [engine.IsDiskFull].
 func IsDiskFull(err error) bool { return engine.IsDiskFull(err) }

@@ -88,6 +88,7 @@ const (
 	MaxKeywords = mailbox.MaxKeywords
 
 	MaxAppend = mailbox.MaxAppend
+	RightPost = mailbox.RightPost
 )
 
 // ParseFlag calls [mailbox.ParseFlag].

@@ -32,6 +32,7 @@ type (
 	SpamModel       = spam.SpamModel
 	SpamStats       = spam.SpamStats
 	SpamScores      = spam.SpamScores
+	LessonSource = spam.LessonSource
 )
 
 // Constants re-exported from package [spam], where they are documented.
@@ -67,6 +68,12 @@ const (
 
 	LearnedNot  = spam.LearnedNot
 	LearnedSpam = spam.LearnedSpam
+	SpamShare = spam.SpamShare
+	SpamShareDay = spam.SpamShareDay
+	ReputationHalfLife = spam.ReputationHalfLife
+	LessonKeyword = spam.LessonKeyword
+	LessonMoved = spam.LessonMoved
+	LessonKept = spam.LessonKept
 )
 
 // Network calls [spam.Network].

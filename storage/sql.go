@@ -29,6 +29,9 @@ type (
 	SQLElsewhere   = sql.SQLElsewhere
 	DatabaseChange = sql.DatabaseChange
 	SQLObserver    = sql.SQLObserver
+	MailQuery = sql.MailQuery
+	MailView = sql.MailView
+	MailViewColumn = sql.MailViewColumn
 )
 
 // Constants re-exported from package [sql], where they are documented.
@@ -59,3 +62,6 @@ func MailQueries() []MailQuery { return sql.MailQueries() }
 
 // FindMailQuery calls [sql.FindMailQuery].
 func FindMailQuery(name string) (MailQuery, error) { return sql.FindMailQuery(name) }
+
+// MailViews calls [sql.MailViews].
+func MailViews() []MailView { return sql.MailViews() }

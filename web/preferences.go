@@ -8,30 +8,17 @@ import (
 
 	"trivet/internal/base/tz"
 	"trivet/internal/mail/notice"
-	"trivet/storage"
 )
 
 // PreferenceLanguage names the preference that stores the language of an account's browser. Mail
 // that the server writes to the account uses that language.
 const PreferenceLanguage = notice.LanguagePreference
 
-// preferenceStore is a [Store] that keeps preferences.
-type preferenceStore interface {
-	Preferences(ctx context.Context, account int64) (map[string]string, error)
-	SetPreference(ctx context.Context, account int64, name, value string) error
-}
-
-var _ preferenceStore = (*storage.Store)(nil)
-
 // saveLanguage stores the language in which the server writes to an account. A failure is only logged.
 func (s *Shell) saveLanguage(ctx context.Context, account int64, language string) {
-	if s.preferences == nil {
-		return
-	}
-
-	known, err := s.preferences.Preferences(ctx, account)
+	known, err := s.store.Preferences(ctx, account)
 	if err == nil && known[PreferenceLanguage] != language {
-		err = s.preferences.SetPreference(ctx, account, PreferenceLanguage, language)
+		err = s.store.SetPreference(ctx, account, PreferenceLanguage, language)
 	}
 	if err != nil { // perhaps a node runs an older release
 		s.log.Debug("cannot store the account's language", "error", err)

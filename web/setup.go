@@ -43,6 +43,10 @@ type SetupDesk interface {
 	) (id string, err error)
 	// Trace returns the delivery history of a message, or of an address's recent messages.
 	Trace(ctx context.Context, what string) ([]storage.Traced, error)
+	Certificate(ctx context.Context) (SetupCertificate, error)
+	// OrderCertificate agrees to the CA's terms. A certificate is ordered for each name once it
+	// resolves to this server.
+	OrderCertificate(ctx context.Context, by storage.Account) error
 }
 
 // SetupRecord is the result of checking one DNS record.
@@ -79,7 +83,6 @@ func SetupPath(token string) string { return setupPath + token }
 type wizard struct {
 	shell       *Shell
 	backend     SetupDesk
-	certifier   SetupCertifier // nil if backend cannot order certificates
 	directory   Directory
 	begin, page *template.Template
 }
@@ -89,7 +92,6 @@ func (s *Shell) MountSetup(backend SetupDesk, directory Directory) error {
 	begin := s.LazyPage(ownTemplates, "templates/setup_begin.html")
 	page := s.LazyPage(ownTemplates, "templates/setup.html", "templates/programs.html")
 	w := &wizard{shell: s, backend: backend, directory: directory, begin: begin, page: page}
-	w.certifier, _ = backend.(SetupCertifier)
 
 	admin := Access{Role: Administrator, Body: maxLoginBody}
 	s.Mount("GET "+setupPath+"{token}", Access{}, w.showBegin)
@@ -169,11 +171,6 @@ func (w *wizard) renderBegin(
 	})
 }
 
-// nameStore is a [Store] that changes display names.
-type nameStore interface {
-	SetAccountName(ctx context.Context, address, name string) error
-}
-
 // redeemToken consumes the setup link and logs in its first user, on any node. A GET does not consume it,
 // because programs prefetch links.
 func (w *wizard) redeemToken(rw http.ResponseWriter, r *http.Request, v *Visit) error {
@@ -203,8 +200,8 @@ func (w *wizard) redeemToken(rw http.ResponseWriter, r *http.Request, v *Visit) 
 		}
 	}
 
-	if w.shell.displayNames != nil && name != "" {
-		if err := w.shell.displayNames.SetAccountName(r.Context(), account.Address, name); err != nil {
+	if name != "" {
+		if err := w.shell.store.SetAccountName(r.Context(), account.Address, name); err != nil {
 			return err
 		}
 	}
@@ -314,8 +311,8 @@ func (w *wizard) records(ctx context.Context, v *Visit) (r records) {
 
 	var err error
 	r.All, err = w.backend.CheckDomain(ctx, textutil.DomainOf(v.Account.Address))
-	if w.certifier != nil && err == nil {
-		r.Certificate, err = w.certifier.Certificate(ctx)
+	if err == nil {
+		r.Certificate, err = w.backend.Certificate(ctx)
 	}
 	if err != nil {
 		r.Failed = err.Error()

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"errors"
 	"context"
 	"net/http"
 	"net/url"
@@ -36,6 +37,14 @@ func (f *fakeSetupBackend) Trace(_ context.Context, what string) ([]storage.Trac
 	}
 
 	return []storage.Traced{{ID: "in", Sender: "friend@elsewhere.example", Events: events}}, nil
+}
+
+func (f *fakeSetupBackend) Certificate(context.Context) (SetupCertificate, error) {
+	return SetupCertificate{}, nil
+}
+
+func (f *fakeSetupBackend) OrderCertificate(context.Context, storage.Account) error {
+	return errors.New("no certificate is ordered here")
 }
 
 func newSetup(t *testing.T) (ts *testShell, backend *fakeSetupBackend, path string) {

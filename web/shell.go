@@ -45,6 +45,9 @@ type Store interface {
 	AddAppPassword(ctx context.Context, address, name, scope string, v storage.Verifier) error
 	RemoveAppPassword(ctx context.Context, address, name string) error
 	Note(e storage.JournalEntry)
+	Preferences(ctx context.Context, account int64) (map[string]string, error)
+	SetPreference(ctx context.Context, account int64, name, value string) error
+	SetAccountName(ctx context.Context, address, name string) error
 }
 
 // Authenticator checks passwords and second factors. [auth.Authenticator] implements it.
@@ -160,10 +163,6 @@ type Shell struct {
 	applied    func() uint64 // may be nil
 
 	connections *auth.Connections
-
-	// The released Store lacks these methods. Each field is nil unless store has them.
-	preferences  preferenceStore
-	displayNames nameStore
 }
 
 // NavItem is a link in the main navigation.
@@ -198,8 +197,6 @@ func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
 		applied:     cfg.Applied,
 		connections: cfg.Connections,
 	}
-	s.preferences, _ = cfg.Store.(preferenceStore)
-	s.displayNames, _ = cfg.Store.(nameStore)
 	if s.now == nil {
 		s.now = time.Now
 	}

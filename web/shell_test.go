@@ -33,6 +33,8 @@ func newFakeStore() *fakeStore {
 	return &fakeStore{sessions: map[[32]byte]storage.WebSession{}, factors: fakeFactors{pending: map[string]storage.Pending{}}}
 }
 
+func (f *fakeStore) SetAccountName(context.Context, string, string) error { return f.err }
+
 func (f *fakeStore) CreateWebSession(_ context.Context, hash [sha256.Size]byte, w storage.WebSession, life time.Duration) error {
 	w.ID, w.Created, w.Used, w.Expires = int64(len(f.sessions)+1), time.Now(), time.Now(), time.Now().Add(life)
 	if f.err == nil {

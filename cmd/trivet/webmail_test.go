@@ -17,9 +17,6 @@ var webmailStoreMethods = []string{
 	"Contacts", "SetContacts", "SnippetNames", "Snippet", "SetSnippet",
 }
 
-// webmailAdapters are the files that hand a released store interface to the mail service.
-var webmailAdapters = []string{"store.go", "deprecated.go"}
-
 func TestArchitectureOfTheWebmail(t *testing.T) {
 	paths, err := filepath.Glob("../../web/mail/*.go")
 	if err != nil || len(paths) < 10 {
@@ -27,7 +24,7 @@ func TestArchitectureOfTheWebmail(t *testing.T) {
 	}
 
 	for _, path := range paths {
-		if strings.HasSuffix(path, "_test.go") || slices.Contains(webmailAdapters, filepath.Base(path)) {
+		if strings.HasSuffix(path, "_test.go") {
 			continue
 		}
 		for _, use := range forbiddenStoreUses(t, path, nil) {
@@ -45,12 +42,7 @@ func forbiddenStoreUses(t *testing.T, path string, source any) (uses []string) {
 	}
 
 	for node := range ast.Preorder(file) {
-		switch n := node.(type) {
-		case *ast.Ident:
-			if n.Name == "FullStore" {
-				uses = append(uses, n.Name)
-			}
-		case *ast.SelectorExpr:
+		if n, ok := node.(*ast.SelectorExpr); ok {
 			receiver, member := lastName(n.X), n.Sel.Name
 			if strings.EqualFold(receiver, "store") && !slices.Contains(webmailStoreMethods, member) ||
 				(receiver == "storage" || receiver == "service") && member == "Store" {
@@ -76,7 +68,7 @@ func TestArchitectureOfTheWebmailFailsOnMessageCalls(t *testing.T) {
 	for code, want := range map[string]int{
 		"m.store.Preferences()": 0, "m.user(v).Move()": 0,
 		"m.store.Move()": 1, "cfg.Store.Items()": 1, "store.Select()": 1,
-		"m.store.(FullStore).Move()": 1, "m.store.(*storage.Store).Move()": 1,
+		"m.store.(*storage.Store).Move()": 1,
 	} {
 		if uses := forbiddenStoreUses(t, "x.go", "package x; func f() { "+code+" }"); len(uses) != want {
 			t.Errorf("%s: found %v, want length %v", code, uses, want)

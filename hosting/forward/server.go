@@ -36,10 +36,6 @@ type Config struct {
 	Policy func(context.Context) *Policy
 	// Login is [trivet/hosting.Server.Login].
 	Login func(*http.Request, netip.Addr, auth.Service) (storage.Account, auth.Identity, error)
-	// Basic is used if Login is nil.
-	//
-	// Deprecated: Use Login. With Basic, a tunnel stays open after its password is revoked.
-	Basic func(*http.Request, netip.Addr, auth.Service) (storage.Account, error)
 	// Trusted connects for administrators, Untrusted for others.
 	Trusted, Untrusted proxy.Dial
 	// Own, if not nil, returns a dialer for a destination that is this node's own web server, or else nil. trusted
@@ -59,14 +55,6 @@ type Server struct {
 
 // New returns a server.
 func New(cfg Config) *Server {
-	if cfg.Login == nil {
-		cfg.Login = func(
-			r *http.Request, client netip.Addr, service auth.Service,
-		) (storage.Account, auth.Identity, error) {
-			account, err := cfg.Basic(r, client, service)
-			return account, auth.Identity{}, err
-		}
-	}
 	return &Server{cfg: cfg,
 		trusted: newRoute(proxy.NewHTTP(cfg.Trusted)), untrusted: newRoute(proxy.NewHTTP(cfg.Untrusted))}
 }

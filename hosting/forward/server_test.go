@@ -57,10 +57,10 @@ func newFixture(t *testing.T, policy string) *fixture {
 	}
 	f.server = New(Config{Store: storagetest.Open(t, storage.Config{}), Now: time.Now,
 		Policy: func(context.Context) *Policy { return f.policy },
-		Basic: func(r *http.Request, _ netip.Addr, _ auth.Service) (storage.Account, error) {
+		Login: func(r *http.Request, _ netip.Addr, _ auth.Service) (storage.Account, auth.Identity, error) {
 			name := r.Header.Get("Authorization")
 			return storage.Account{ID: int64(len(name)), Address: name + "@example.org",
-				Admin: name == "admin"}, nil
+				Admin: name == "admin"}, auth.Identity{}, nil
 		},
 		Trusted: dial,
 		Untrusted: func(ctx context.Context, network, address string) (net.Conn, error) {

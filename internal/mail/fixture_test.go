@@ -20,6 +20,7 @@ import (
 // fixture is a service with three users. It is also the service's Sender.
 type fixture struct {
 	*storagetest.Fixture
+	*submit.Service // delivers notices
 	t               *testing.T
 	ctx             context.Context
 	service         *Service
@@ -36,6 +37,8 @@ type sentMessage struct {
 
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{Fixture: storagetest.NewFixture(t), t: t, ctx: t.Context()}
+	f.Service = submit.New(submit.Config{Logger: slog.New(slog.DiscardHandler), Clock: f.Clock.Now,
+		Store: f.Store, Directory: f.Store, Preferences: f.Store, Scripts: f.Store.Scripts()})
 	f.service = New(Config{Store: f.Store, Index: f.MailIndex, Sender: f, Now: f.Clock.Now,
 		Logger: slog.New(slog.DiscardHandler)})
 	f.ann = f.service.For(f.AddAccount("ann@example.org"))

@@ -99,7 +99,7 @@ func (s *Service) returnHeld(ctx context.Context, author storage.Account, h subm
 		id := sha256.Sum256([]byte("unsent " + h.Trace))
 		m := notice.Compose(id, s.now(), author.Address, t("unsent.subject"), compose.Mixed(parts...))
 		return piped(m.Write, func(text io.Reader) ([]storage.Delivery, error) {
-			return s.ownSender().PrepareOwn(ctx, submit.Own{Kind: submit.ReturnedDraft, ID: id, To: author.Address, Text: text,
+			return s.sender.PrepareOwn(ctx, submit.Own{Kind: submit.ReturnedDraft, ID: id, To: author.Address, Text: text,
 				Trail: storage.Trail{ID: h.Trace + "-notice", Via: "notice"}})
 		})
 	}

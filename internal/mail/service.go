@@ -20,11 +20,13 @@ import (
 // pollInterval is how often the leader looks for due messages and snoozes.
 const pollInterval = 500 * time.Millisecond
 
-// Sender submits the messages that users write; [submit.Service] is one. It refuses with a
-// [*submit.Error].
+// Sender submits the messages that users write, and the notices about them; [submit.Service] is one.
+// It refuses with a [*submit.Error].
 type Sender interface {
 	Check(ctx context.Context, r submit.Request) error
 	Send(ctx context.Context, r submit.Request) error
+	SendOwn(ctx context.Context, o submit.Own) error
+	PrepareOwn(ctx context.Context, o submit.Own) ([]storage.Delivery, error)
 }
 
 // Config holds the dependencies of a [Service].

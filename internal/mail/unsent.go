@@ -14,23 +14,6 @@ import (
 	"trivet/storage/message"
 )
 
-// ownSender is a [Sender] that also takes the server's own mail.
-type ownSender interface {
-	SendOwn(ctx context.Context, o submit.Own) error
-	PrepareOwn(ctx context.Context, o submit.Own) ([]storage.Delivery, error)
-}
-
-// ownSender returns nil for a program that embeds the webmail with a store that cannot deliver.
-func (s *Service) ownSender() ownSender {
-	if sender, ok := s.sender.(ownSender); ok {
-		return sender
-	}
-	if store, ok := s.store.(submit.BasicStore); ok {
-		return submit.ForOwnMail(store, submit.Config{Logger: s.log, Clock: s.now})
-	}
-	return nil
-}
-
 // refuse ends the attempts to send. It tells the author first, so that a crash loses no notice.
 func (d *dispatch) refuse(ctx context.Context, problem string) error {
 	s := d.author.service
@@ -113,25 +96,12 @@ func (d *dispatch) notify(ctx context.Context, subject, text string) error {
 	s, o := d.author.service, d.entry
 	id := sha256.Sum256(fmt.Append(nil, "unsent ", o.ID, o.Mailbox, o.UID, o.Due.UnixMilli()))
 	m := notice.Compose(id, s.now(), d.author.Account.Address, subject, compose.Text(text))
-	sender := s.ownSender()
-	if sender == nil {
-		return d.author.appendToInbox(ctx, m)
-	}
-
 	raw, err := m.Bytes()
 	if err != nil {
 		return err
 	}
 
 	address := d.author.Account.Address
-	return sender.SendOwn(ctx, submit.Own{Kind: submit.DraftNotice, ID: id, To: address, Text: bytes.NewReader(raw),
+	return s.sender.SendOwn(ctx, submit.Own{Kind: submit.DraftNotice, ID: id, To: address, Text: bytes.NewReader(raw),
 		Domain: textutil.DomainOf(address), Trail: storage.Trail{Via: "notice"}})
-}
-
-func (u *User) appendToInbox(ctx context.Context, m *compose.Message) error {
-	inbox, err := u.store.Mailbox(ctx, u.Account.ID, storage.Inbox)
-	if err == nil {
-		_, err = u.service.append(ctx, inbox.ID, m, 0, Ref{})
-	}
-	return err
 }

@@ -21,7 +21,7 @@ func TestRefusedTrainingCountsNoReputation(t *testing.T) {
 	f.Must(storagetest.ErrorOf(f.Deliver(ctx, storage.Delivery{Recipients: []int64{ann.ID},
 		Content:  f.Content([]byte("Received: from a ([192.0.2.1]) by b with ESMTP id 1\r\n\r\n")),
 		Verdicts: []storage.SpamVerdict{{Account: ann.ID, Points: 1, Action: "accept"}}})))
-	f.Must(f.Teach(ctx, f.Inbox(ann).ID, []storage.Range{{First: 1, Last: 1}}, true))
+	f.TeachSpam(f.Inbox(ann), 1)
 	lessons, err := f.Lessons(ctx, 1)
 	f.Must(err)
 

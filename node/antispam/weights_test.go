@@ -20,7 +20,7 @@ func TestWhichLessonsTrainWeights(t *testing.T) {
 	f.Must(err)
 	inbox, err := f.Mailbox(t.Context(), ann.ID, storage.Inbox)
 	f.Must(err)
-	f.Must(f.Teach(t.Context(), inbox.ID, []storage.Range{{First: 1, Last: 1}}, true))
+	f.TeachSpam(inbox, 1)
 	lessons, err := f.Lessons(t.Context(), 1)
 	f.Must(err)
 

@@ -41,7 +41,7 @@ func (d *checkup) localChecks() []feature.Check {
 	for _, run := range []question{d.phones, d.archives, d.erasures, d.removals, d.oauth, d.pop3, d.manageSieve, d.jmap} {
 		all = append(all, feature.Check{Topic: health.Setup, Slow: true, Run: run})
 	}
-	return append(all, d.node.featureChecks()...)
+	return append(all, d.node.Declared...)
 }
 
 // outsideChecks returns the checks that contact other people's servers, as far as the options allow.

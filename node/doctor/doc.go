@@ -2,6 +2,5 @@
 // reads the other parts of the node and changes nothing.
 //
 // checks.go lists the checks of the core. A feature declares its own in its feature.Part.
-// Those of the older features are here too, because the released [New] runs them without any feature.
-// A Part with "None: feature.Findings" may therefore still have checks in this package.
+// Some features have theirs here, so a Part with "None: feature.Findings" may still be checked.
 package doctor

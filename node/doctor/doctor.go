@@ -40,11 +40,6 @@ type Node struct {
 	// Declared has the checks of all features.
 	Declared []feature.Check
 
-	// Features take the place of Declared if that is nil. If they are nil too, the check of published
-	// DNS records and the next four fields do; each may be nil.
-	Features                                 []func(context.Context) []health.Finding
-	Automation, DatabaseMail, Fetching, Tier func(context.Context) []health.Finding
-
 	cluster  *cluster.Membership
 	certs    *certs.Manager
 	zones    *zone.Zones

@@ -73,7 +73,7 @@ func (n *Node) serveFindings(r *http.Request, withSlow bool) ([]health.Finding, 
 const catchUpTimeout = 2 * time.Second
 
 // ownFiles runs the checks of the state that also read this node's files, and can so fail here alone.
-// They are not of the scope [feature.Machine], because their released topics name no node.
+// They are not of the scope [feature.Machine], because their topics name no node.
 func (d *checkup) ownFiles(ctx context.Context) []health.Finding {
 	limited, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()

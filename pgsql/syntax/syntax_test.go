@@ -54,15 +54,21 @@ func TestCut(t *testing.T) {
 		{trigger, "", true},
 		{trigger + " END;", " SELECT 1", false},
 	} {
-		first, rest, open := Cut(want.first + want.rest)
+		s, rest := Next(pgsql.Mixed, want.first+want.rest)
+first, open := s.Source, s.Open
 		if first != want.first || rest != want.rest || open != want.open {
 			t.Errorf("got %q, %q, %t; want %+v", first, rest, open, want)
 		}
 	}
 }
 
+func templateOf(sql string) (string, []any) {
+s := Read(pgsql.Mixed, sql)
+return s.Template()
+}
+
 func TestTemplate(t *testing.T) {
-	template, values := Template("SELECT a = 1 FROM t WHERE b = 2 AND c = 'it''s' ORDER BY d = 3")
+	template, values := templateOf("SELECT a = 1 FROM t WHERE b = 2 AND c = 'it''s' ORDER BY d = 3")
 	if template != "SELECT a = 1 FROM t WHERE b = ?1 AND c = ?2 ORDER BY d = 3" ||
 		!reflect.DeepEqual(values, []any{int64(2), "it's"}) {
 		t.Errorf("got %q with %v, want parameters only for b and c, with [2 it's]", template, values)
@@ -72,7 +78,7 @@ func TestTemplate(t *testing.T) {
 		"a = 1.5", "a < 1", "a = 1 + b", "a = '1'::date", "a = 1 AND b = $1", `a = E'\n'`,
 		"a IN (SELECT a FROM u WHERE b = 1)", "a = 9223372036854775808",
 	} {
-		if template, values := Template("SELECT * FROM t WHERE " + condition); values != nil {
+		if template, values := templateOf("SELECT * FROM t WHERE " + condition); values != nil {
 			t.Errorf("%s has the template %s, want none", condition, template)
 		}
 	}

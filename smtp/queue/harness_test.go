@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/mail/submit"
 	"trivet/internal/testkit/await"
 	"trivet/storage"
 	"trivet/storage/storagetest"
@@ -438,7 +439,7 @@ func (f *fixture) run(q *Queue) (stop func()) {
 
 // queue returns a Queue that has not been started.
 func (f *fixture) queue(change ...func(*Config)) *Queue {
-	cfg := Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone,
+	cfg := Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Submitter: f.submitter(), Resolver: f.zone,
 		Limits: limits(), Now: f.clock.Now, Grace: 30 * time.Second,
 		Logger: slog.New(slog.NewTextHandler(f, nil)), Dial: f.dial}
 	for _, c := range change {
@@ -562,4 +563,10 @@ func newCertificate(t testing.TB, names ...string) (tls.Certificate, *x509.CertP
 	pool := x509.NewCertPool()
 	pool.AddCert(leaf)
 	return tls.Certificate{Certificate: [][]byte{raw}, PrivateKey: key, Leaf: leaf}, pool
+}
+
+// submitter returns a service that delivers the queue's own mail into the fixture's store.
+func (f *fixture) submitter() *submit.Service {
+	return submit.New(submit.Config{Hostname: "mail.example.org", Node: "one", Logger: slog.New(slog.DiscardHandler),
+		Clock: f.clock.Now, Store: f.Store, Directory: f.Store, Preferences: f.Store, Scripts: f.Store.Scripts()})
 }

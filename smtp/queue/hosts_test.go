@@ -180,7 +180,7 @@ func TestUndeliverableReportsEnd(t *testing.T) {
 // enough.
 func TestReturnedMessage(t *testing.T) {
 	f := newFixture(t)
-	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now})
+	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Submitter: f.submitter(), Resolver: f.zone, Limits: limits(), Now: f.clock.Now})
 	for name, c := range map[string]struct {
 		size int
 		ret  storage.ReturnKind

@@ -27,17 +27,6 @@ func mayBounce(m storage.QueueMessage, r storage.QueueRecipient) bool {
 	return m.Sender != "" && r.Notify.Wants(storage.NotifyFailure)
 }
 
-// keeperStore is a [Store] that knows who keeps mail.
-type keeperStore interface {
-	Keepers(ctx context.Context, address string, size int64) ([]storage.Account, error)
-	Arrival(ctx context.Context, c storedqueue.Custody) (keeper.Arrival, error)
-	NoteForKeepers(ctx context.Context, id [32]byte, notes []keeper.Note, reports []storage.QueueReport) error
-	Account(ctx context.Context, id int64) (storage.Account, error)
-	Level() int
-}
-
-var _ keeperStore = (*storage.Store)(nil)
-
 // failure is a report that is due for some recipients of a message in custody.
 type failure struct {
 	*reporter
@@ -55,7 +44,7 @@ func (f *failure) settle(ctx context.Context, kind storage.Notice) (settled bool
 	if f.message.Custody.Notice.For != "" {
 		return true, f.tellOfRefusedNotice(ctx)
 	}
-	if f.arrival, err = f.queue.keeping.Arrival(ctx, f.message.Custody); err != nil {
+	if f.arrival, err = f.queue.cfg.Store.Arrival(ctx, f.message.Custody); err != nil {
 		return false, err
 	}
 
@@ -63,7 +52,7 @@ func (f *failure) settle(ctx context.Context, kind storage.Notice) (settled bool
 	switch {
 	case err != nil:
 		return false, err
-	case kind == storage.NoticeDelayed && served && f.queue.keeping.Level() >= keeper.Level:
+	case kind == storage.NoticeDelayed && served && f.queue.cfg.Store.Level() >= keeper.Level:
 		return true, f.tell(ctx, nil, f.reports)
 	case kind == storage.NoticeDelayed:
 		return false, nil
@@ -223,15 +212,11 @@ func (q *Queue) forwarder(ctx context.Context, c storedqueue.Custody) (mailroute
 
 // keepers returns those of the address that has passed a message on.
 func (q *Queue) keepers(ctx context.Context, c storedqueue.Custody) ([]storage.Account, error) {
-	if q.keeping == nil {
-		return nil, nil
-	}
-
 	by, err := q.forwarder(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	return q.keeping.Keepers(ctx, by.Address, 0)
+	return q.cfg.Store.Keepers(ctx, by.Address, 0)
 }
 
 // kept returns the message that is in custody, without the bounce that may enclose it.

@@ -58,7 +58,7 @@ func (f *failure) notes(ctx context.Context, by mailroute.Step, keepers []storag
 		return all, nil
 	}
 
-	postmasters, err := f.queue.keeping.Keepers(ctx, "@"+textutil.DomainOf(by.Address), 0)
+	postmasters, err := f.queue.cfg.Store.Keepers(ctx, "@"+textutil.DomainOf(by.Address), 0)
 	for _, a := range postmasters {
 		if !told[a.ID] {
 			add(a, keepers[i])
@@ -92,7 +92,7 @@ func (f *failure) items(ctx context.Context, by mailroute.Step, fate keeper.Fate
 // keepersWithRoom returns the keepers of an address. Older nodes store nothing above a quota, so beside them it
 // passes over keepers who have neither the message nor room for it.
 func (f *failure) keepersWithRoom(ctx context.Context, address string) ([]storage.Account, error) {
-	store := f.queue.keeping
+	store := f.queue.cfg.Store
 	keepers, err := store.Keepers(ctx, address, 0)
 	if err != nil || store.Level() >= keeper.Level || slices.ContainsFunc(keepers, func(a storage.Account) bool { return f.arrival.Has(a.ID) }) {
 		return keepers, err
@@ -114,8 +114,8 @@ func (f *failure) shownForwarder(by mailroute.Step) string {
 
 // tell adds notes to the keepers' next notices, and settles some reports.
 func (f *failure) tell(ctx context.Context, notes []keeper.Note, reports []storage.QueueReport) error {
-	if f.queue.keeping.Level() >= keeper.Level {
-		return f.queue.keeping.NoteForKeepers(ctx, sha256.Sum256(append(f.id[:], "noted"...)), notes, reports)
+	if f.queue.cfg.Store.Level() >= keeper.Level {
+		return f.queue.cfg.Store.NoteForKeepers(ctx, sha256.Sum256(append(f.id[:], "noted"...)), notes, reports)
 	}
 
 	// Older nodes cannot collect notes.
@@ -124,7 +124,7 @@ func (f *failure) tell(ctx context.Context, notes []keeper.Note, reports []stora
 		byAccount[n.Account] = append(byAccount[n.Account], n)
 	}
 	for _, id := range slices.Sorted(maps.Keys(byAccount)) {
-		account, err := f.queue.keeping.Account(ctx, id)
+		account, err := f.queue.cfg.Store.Account(ctx, id)
 		if err != nil {
 			return err
 		}

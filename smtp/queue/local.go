@@ -41,7 +41,7 @@ func (w *worker) localTarget(r storage.QueueRecipient) (kind submit.Kind, to sto
 	if err != nil {
 		return kind, to, err
 	}
-	if m.Kept && r.Mailbox() && w.q.keeping != nil {
+	if m.Kept && r.Mailbox() {
 		to.Accounts, err = w.keepersOfWaiting(r)
 		return submit.KeptWaited, to, err
 	}
@@ -69,7 +69,7 @@ func (w *worker) keepersOfWaiting(r storage.QueueRecipient) ([]storage.Account, 
 
 	for _, step := range way {
 		if step.Account != 0 {
-			return w.q.keeping.Keepers(w.ctx, step.Address, 0)
+			return w.q.cfg.Store.Keepers(w.ctx, step.Address, 0)
 		}
 	}
 	return nil, nil
@@ -157,25 +157,14 @@ func (w *worker) deliverLocally(recipients []storage.QueueRecipient) (results []
 // quotaPollInterval is how often full mailboxes are checked for free space.
 const quotaPollInterval = 2 * time.Second
 
-// mailboxStore is a [Store] that can retry mail for mailboxes that are no longer full.
-type mailboxStore interface {
-	RetryMailboxes(ctx context.Context) error
-}
-
-var _ mailboxStore = (*storage.Store)(nil)
-
 // watchMailboxes retries queued copies as soon as their mailboxes have space, instead of at the
 // next scheduled attempt. Only the leader acts.
 func (q *Queue) watchMailboxes(ctx context.Context) {
-	if q.mailboxes == nil {
-		return
-	}
-
 	for work.Rest(ctx, quotaPollInterval) {
 		if !q.cfg.Leader() || !q.cfg.Healthy() {
 			continue
 		}
-		if err := q.mailboxes.RetryMailboxes(ctx); err != nil && ctx.Err() == nil {
+		if err := q.cfg.Store.RetryMailboxes(ctx); err != nil && ctx.Err() == nil {
 			q.log.Warn("cannot retry mail for full mailboxes", "error", err)
 		}
 	}

@@ -3,8 +3,6 @@ package queue
 import (
 	"context"
 	"sync"
-
-	"trivet/storage"
 )
 
 // holders counts the workers of each lease. It is safe for concurrent use. Lock taking before mu.
@@ -46,25 +44,14 @@ func (h *holders) inUse(token uint64) bool {
 	return h.has(token)
 }
 
-// orphanStore is a [Store] that can revoke individual leases.
-type orphanStore interface {
-	RevokeOrphans(ctx context.Context, node string, inUse func(token uint64) bool) (int, error)
-}
-
-var _ orphanStore = (*storage.Store)(nil)
-
 // revokeOrphans revokes this node's leases that no worker holds. Renewal would otherwise keep them
 // alive with the others.
 func (q *Queue) revokeOrphans(ctx context.Context) {
-	if q.orphans == nil {
-		return
-	}
-
 	ctx, cancel := context.WithTimeout(ctx, q.cfg.Limits.Lease/4)
 	defer cancel()
 
 	// After an error the next renewal tries again, and reports what is wrong with the log.
-	if n, _ := q.orphans.RevokeOrphans(ctx, q.cfg.Node, q.holders.inUse); n > 0 {
+	if n, _ := q.cfg.Store.RevokeOrphans(ctx, q.cfg.Node, q.holders.inUse); n > 0 {
 		q.log.Warn("revoked a lease without a worker; recipients will be retried", "recipients", n)
 	}
 }

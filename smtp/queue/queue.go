@@ -14,8 +14,10 @@ import (
 	"time"
 
 	"trivet/internal/base/work"
+	"trivet/internal/mail/keeper"
 	"trivet/internal/mail/submit"
 	"trivet/storage"
+	storedqueue "trivet/storage/queue"
 )
 
 // Store is the part of [storage.Store] that the queue uses.
@@ -47,6 +49,13 @@ type Store interface {
 	TLSDomains(ctx context.Context, before int64, limit int) ([]string, error)
 	TLSCounts(ctx context.Context, before int64, domain string) ([]storage.TLSCount, error)
 	ForgetTLS(ctx context.Context, before int64, domain string) error
+	Keepers(ctx context.Context, address string, size int64) ([]storage.Account, error)
+	Arrival(ctx context.Context, c storedqueue.Custody) (keeper.Arrival, error)
+	NoteForKeepers(ctx context.Context, id [32]byte, notes []keeper.Note, reports []storage.QueueReport) error
+	Account(ctx context.Context, id int64) (storage.Account, error)
+	Level() int
+	RetryMailboxes(ctx context.Context) error
+	RevokeOrphans(ctx context.Context, node string, inUse func(token uint64) bool) (int, error)
 }
 
 // Observer receives events for metrics. Its methods must not block.
@@ -59,7 +68,7 @@ type Observer interface {
 	Connection(outcome string)
 }
 
-// Config configures a [Queue]. Node, Hostname, Store and Resolver are required.
+// Config configures a [Queue]. Node, Hostname, Store, Resolver and Submitter are required.
 type Config struct {
 	Node     string // in leases and traces
 	Hostname string // in EHLO and in reports
@@ -78,7 +87,7 @@ type Config struct {
 	// an IPv6 address. Nil means yes.
 	IPv6 func(ctx context.Context, to netip.AddrPort) bool
 	// WellKnown lists the domains whose mail servers are probed after a delivery has timed out, to tell a blocked port
-	// from a server that is down. It is for Trivet's own packages, and may change.
+	// from a server that is down.
 	WellKnown []string
 	// Self, if set, reports whether an address is one of this system's listeners.
 	Self func(netip.AddrPort) bool
@@ -97,11 +106,9 @@ type Config struct {
 	// ReturnTo, if set, maps a reverse path to the address that receives its reports: the original
 	// sender, if the path was rewritten for forwarding.
 	ReturnTo func(ctx context.Context, sender string) (string, error)
-	// KeeperAddress, if set, returns the local part of an address whose bounces an account keeps. It is for
-	// Trivet's own packages, and may change.
+	// KeeperAddress, if set, returns the local part of an address whose bounces an account keeps.
 	KeeperAddress func(ctx context.Context, account int64) (string, error)
-	// Submitter delivers the queue's own mail. The default knows only Store, and so rewrites no senders. It is
-	// for Trivet's own packages, and may change.
+	// Submitter delivers the queue's own mail.
 	Submitter *submit.Service
 	// LeaveFields, if set, returns a member's signed unsubscribe fields for the list message with
 	// the given header.
@@ -137,11 +144,6 @@ type Queue struct {
 	http  *http.Client
 
 	reports *reporter
-
-	// Methods that the released Store interface lacks; nil if cfg.Store does not have them.
-	mailboxes mailboxStore
-	keeping   keeperStore
-	orphans   orphanStore
 
 	leases      *combiner[leaseRequest]
 	records     *combiner[recordRequest]
@@ -200,9 +202,6 @@ func (cfg *Config) setDefaults() {
 	if cfg.Observer == nil {
 		cfg.Observer = noopObserver{}
 	}
-	if cfg.Submitter == nil {
-		cfg.Submitter = submit.ForOwnMail(cfg.Store, submit.Config{Hostname: cfg.Hostname, Node: cfg.Node, Logger: cfg.Logger, Clock: cfg.Now})
-	}
 }
 
 // New returns a Queue. Call [Queue.Run] to start it.
@@ -219,9 +218,6 @@ func New(cfg Config) *Queue {
 		wake:     make(chan struct{}, 1),
 		callouts: make(chan struct{}, maxCallouts),
 	}
-	q.mailboxes, _ = cfg.Store.(mailboxStore)
-	q.keeping, _ = cfg.Store.(keeperStore)
-	q.orphans, _ = cfg.Store.(orphanStore)
 
 	q.http = q.newHTTP()
 	q.reports = &reporter{queue: q, cfg: &q.cfg, log: q.log, notices: make(chan struct{}, 1)}

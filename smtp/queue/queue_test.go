@@ -587,7 +587,7 @@ func TestLeaseLostInTheMiddle(t *testing.T) {
 		}
 	})
 
-	cfg := Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial}
+	cfg := Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Submitter: f.submitter(), Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial}
 	q = New(cfg)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
@@ -614,7 +614,7 @@ func TestWorkersOfOneDestinationShareNothing(t *testing.T) {
 		f.send(fmt.Sprintf("Subject: %d\r\n\r\nx\r\n", i), nil, fmt.Sprintf("a%d@example.net", i), fmt.Sprintf("b%d@example.net", i))
 	}
 
-	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial})
+	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Submitter: f.submitter(), Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial})
 	same := []leaseRequest{}
 	for range 3 {
 		same = append(same, leaseRequest{storage.QueueWant{Domain: "example.net", Max: 10}, make(chan leaseAnswer, 1)})

@@ -173,7 +173,7 @@ func (rp *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 
 	isFailure := kind == storage.NoticeFailed || kind == storage.NoticeDelayed
 	concernsKeeper := inCustody(m, recipients[0]) || isForwardedNotice(m, recipients[0])
-	if isFailure && rp.queue.keeping != nil && concernsKeeper && recipients[0].Reply != storage.DroppedReply {
+	if isFailure && concernsKeeper && recipients[0].Reply != storage.DroppedReply {
 		f := failure{reporter: rp, message: m, recipients: recipients, id: [32]byte(h.Sum(nil)), reports: reports}
 		settled, err := f.settle(ctx, kind)
 		if err != nil {

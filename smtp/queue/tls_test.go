@@ -102,7 +102,7 @@ func TestTLSPolicies(t *testing.T) {
 				}
 			})
 
-			cfg := Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial,
+			cfg := Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Submitter: f.submitter(), Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial,
 				RootCAs: pool, HTTPSPort: 443}
 			q := New(cfg)
 			ctx, cancel := context.WithCancel(context.Background())
@@ -171,7 +171,7 @@ func TestTLSReportDespiteTLS(t *testing.T) {
 	f.policyServer(good, "enforce", "mx.example.net")
 	f.zone.txt["_smtp._tls.example.net"] = []string{"v=TLSRPTv1; rua=mailto:tls@example.net"}
 	r := f.remote("192.0.2.1") // without TLS
-	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial, RootCAs: pool})
+	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Submitter: f.submitter(), Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial, RootCAs: pool})
 	f.must(f.CountTLS(ctx, []storage.TLSCount{{Day: dayOf(f.clock.Now()), Domain: "example.net", PolicyType: policySTS, Result: "starttls-not-supported", Count: 1}}))
 	q.reports.sendTLSReports(ctx, dayOf(f.clock.Now())+1)
 	running, cancel := context.WithCancel(ctx)
@@ -209,7 +209,7 @@ func TestPolicyIsKept(t *testing.T) {
 	f.zone.host("example.net", "192.0.2.1")
 	f.policyServer(good, "enforce", "mx.example.net")
 
-	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial, RootCAs: pool})
+	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Submitter: f.submitter(), Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial, RootCAs: pool})
 	mode := func() string {
 		p, err := q.policyOf(context.Background(), "example.net")
 		f.must(err)
@@ -280,7 +280,7 @@ func TestRoutes(t *testing.T) {
 	z.fail["broken.example"] = true
 	f.must(f.SetRoute(context.Background(), storage.QueueRoute{Domain: "relayed.example", Host: "10.0.0.1", Port: 2525, TLS: "none"}))
 
-	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: z, Limits: limits()})
+	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Submitter: f.submitter(), Resolver: z, Limits: limits()})
 	for domain, want := range map[string]string{
 		"one.example": "mx.one.example", "bare.example": "bare.example", "null.example": "556 5.1.10", "pref.example": "a b c",
 		"loop.example": "first", "us.example": "554 5.4.6", "broken.example": "451 4.4.3", "[192.0.2.9]": "192.0.2.9", "[ipv6:2001:db8::1]": "2001:db8::1",
@@ -308,7 +308,7 @@ func TestRoutes(t *testing.T) {
 func TestAddressesFromTheDNS(t *testing.T) {
 	f := newFixture(t)
 	self := netip.MustParseAddrPort("203.0.113.9:25")
-	cfg := Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Self: func(a netip.AddrPort) bool { return a == self }}
+	cfg := Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Submitter: f.submitter(), Resolver: f.zone, Limits: limits(), Self: func(a netip.AddrPort) bool { return a == self }}
 
 	public := New(cfg)
 	private := New(func() Config { c := cfg; c.AllowPrivate = true; return c }())
@@ -376,7 +376,7 @@ func TestTLSReport(t *testing.T) {
 	ctx := context.Background()
 	f.zone.txt["_smtp._tls.example.net"] = []string{"v=TLSRPTv1; rua=mailto:alice@example.org"}
 
-	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now})
+	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Submitter: f.submitter(), Resolver: f.zone, Limits: limits(), Now: f.clock.Now})
 	p := policy{"example.net", policySTS, "version: STSv1\nmode: enforce\nmx: mx.example.net"}
 	for range 3 {
 		q.tls.count(p, "", "mx.example.net", "192.0.2.1")

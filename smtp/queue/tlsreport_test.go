@@ -133,7 +133,7 @@ func TestTLSReportIsPosted(t *testing.T) {
 	f.zone.a["example.com"] = []netip.Addr{netip.MustParseAddr("192.0.2.7")} // httptest's certificate is for this name
 	f.zone.txt["_smtp._tls.example.net"] = []string{"v=TLSRPTv1; rua=https://example.com/v1/tlsrpt"}
 	pool := server.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
-	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial, RootCAs: pool})
+	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Submitter: f.submitter(), Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial, RootCAs: pool})
 	f.must(f.CountTLS(ctx, []storage.TLSCount{{Day: dayOf(f.clock.Now()), Domain: "example.net", PolicyType: policySTS, Policy: "version: STSv1", Count: 3}}))
 	tomorrow := dayOf(f.clock.Now()) + 1
 	q.reports.cfg.Held = func(e work.Effect) bool { return e == work.Destructive }

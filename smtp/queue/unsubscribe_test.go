@@ -37,7 +37,7 @@ func TestUnsubscribe(t *testing.T) {
 	f.zone.a["example.com"] = []netip.Addr{netip.MustParseAddr("192.0.2.7")} // httptest's certificate is for this name
 	f.zone.a["inside.example.com"] = []netip.Addr{netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("127.0.0.1")}
 	pool := server.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
-	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial, RootCAs: pool})
+	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Submitter: f.submitter(), Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial, RootCAs: pool})
 	f.must(q.Unsubscribe(t.Context(), "https://example.com/off?u=1"))
 
 	if asked != "POST /off?u=1 List-Unsubscribe=One-Click" {

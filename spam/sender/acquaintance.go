@@ -84,13 +84,9 @@ func (a *Acquaintance) impersonation(
 	return allowForService(m, a.Host.lists(ctx), namesakes, threat.Personal(author, known)), err
 }
 
-// contactsOf returns an account's contacts. It caches them if the store can report changes.
+// contactsOf returns an account's contacts. It caches them until they change.
 func (a *Acquaintance) contactsOf(ctx context.Context, account int64) (threat.Known, error) {
-	store, tells := a.Store.(interface{ KnownGeneration() uint64 })
-	if !tells {
-		return a.readContacts(ctx, account)
-	}
-	generation, place := store.KnownGeneration(), &a.cache[cachePlace(account)]
+	generation, place := a.Store.KnownGeneration(), &a.cache[cachePlace(account)]
 	if c := place.Load(); c != nil && c.account == account && c.generation == generation {
 		return c.known, nil
 	}

@@ -25,6 +25,7 @@ type Store interface {
 	SenderKnownTo(ctx context.Context, account int64, address string) (storage.SenderKnown, error)
 	KnownSenders(ctx context.Context, account int64, how storage.SenderKnown, limit int) ([]storage.KnownSender, error)
 	SpamChoiceOf(ctx context.Context, account int64) (storage.SpamChoice, error)
+	KnownGeneration() uint64
 }
 
 // Host supplies the server's settings to the checks.

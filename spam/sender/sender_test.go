@@ -1,6 +1,7 @@
 package sender
 
 import (
+	"sync/atomic"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,11 @@ type fake struct {
 	full       bool
 	counts     []storage.ReputationCount
 	senders    []storage.KnownSender
+	generation atomic.Uint64
 }
+
+// KnownGeneration always grows, because the tests change contacts directly.
+func (f *fake) KnownGeneration() uint64 { return f.generation.Add(1) }
 
 func (f *fake) NoteContacts(_ context.Context, contacts []storage.GreylistContact) error {
 	for _, c := range contacts {

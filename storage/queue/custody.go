@@ -12,8 +12,7 @@ import (
 )
 
 // Custody describes mail that would be lost if its delivery failed without a report: a message from
-// another server that is passed on, or the bounce that returns a message. It is zero for other mail. It is
-// for Trivet's own packages, and may change.
+// another server that is passed on, or the bounce that returns a message. It is zero for other mail.
 type Custody struct {
 	Trace    string // of the message, not of its bounce
 	For      string // the address that forwards it, or its local sender; may be empty
@@ -24,10 +23,6 @@ type Custody struct {
 
 	// Notice is set, and no other field, for a keeper's notice of a failure.
 	Notice keeper.Forwarding
-
-	// Deprecated: These are no longer set; the directory chooses who keeps a message.
-	Full          bool
-	Administrator string
 }
 
 // selectForwarding reads the [keeper.Forwarding] of the notice with the trace ?1. Its addressee is recorded as

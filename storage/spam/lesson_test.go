@@ -222,7 +222,7 @@ func TestModelsBeginAnewWithTheirLevel(t *testing.T) {
 	inbox := f.Inbox(ann)
 	f.MustAppend(inbox, []byte("Subject: one\r\n\r\none\r\n"), 0)
 	f.MustAppend(inbox, []byte("Subject: two\r\n\r\ntwo\r\n"), 0)
-	f.Must(f.Teach(ctx, inbox.ID, []storage.Range{{First: 1, Last: 2}}, true))
+	f.TeachSpam(inbox, 2)
 	lessons, err := f.Lessons(ctx, 10)
 	f.Must(err)
 	var training spam.Training
@@ -361,31 +361,6 @@ func TestShare(t *testing.T) {
 	}
 }
 
-// TestButtonsTeach covers the deprecated Store.Teach.
-func TestButtonsTeach(t *testing.T) {
-	ctx := context.Background()
-	f := storagetest.NewFixture(t)
-	ann := f.AddAccount("ann@example.org")
-	in := f.Inbox(ann)
-	for i := range 3 {
-		f.MustAppend(in, fmt.Appendf(nil, "Subject: %d\r\n\r\n", i), 0)
-	}
-	f.Must(f.Teach(ctx, in.ID, []storage.Range{{First: 1, Last: 1}, {First: 3, Last: 9}}, true))
-	if got := waiting(f); got != "[spam button spam button]" {
-		t.Error(got)
-	}
-	if n, err := f.WaitingLessons(ctx, ann.ID); n != 2 || err != nil {
-		t.Errorf("%d wait, %v", n, err)
-	}
-	if err := f.Teach(ctx, 12345, []storage.Range{{First: 1, Last: 1}},
-		true); storage.KindOf(err) != storage.KindNotFound {
-		t.Errorf("no such mailbox: %v", err)
-	}
-	if err := f.Teach(ctx, in.ID, []storage.Range{{First: 3, Last: 1}},
-		true); storage.KindOf(err) != storage.KindInvalid {
-		t.Errorf("a range that descends: %v", err)
-	}
-}
 
 // TestKeptMailIsWanted has read mail learned that stayed for a day, while more unwanted than wanted
 // mail was taught.

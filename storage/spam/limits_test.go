@@ -110,8 +110,6 @@ func TestLessonsOfOneChangeAreBounded(t *testing.T) {
 		}
 		f.Exec("DELETE FROM spam_lesson")
 	}
-	f.Must(f.Teach(ctx, inbox.ID, all, true))
-	lessons("taught")
 	_, err := f.StoreFlags(ctx, inbox.ID,
 		storage.FlagChange{UIDs: all, Op: storage.FlagsAdd, Flags: storage.FlagAnswered})
 	f.Must(err)

@@ -16,6 +16,7 @@ import (
 	"zombiezen.com/go/sqlite"
 	"zombiezen.com/go/sqlite/sqlitex"
 
+	"trivet/storage/spam"
 	"trivet/internal/storage/removal"
 	"trivet/storage"
 	"trivet/storage/engine"
@@ -301,4 +302,17 @@ func (f *Fixture) ExpireRemovals() {
 	f.T.Helper()
 	f.Clock.Advance(removal.Retention + time.Minute)
 	f.Must(f.Housekeep(context.Background()))
+}
+
+// TeachSpam queues the first messages of a mailbox as lessons, as the button for spam does.
+func (f *Fixture) TeachSpam(box storage.Mailbox, messages int) {
+	f.T.Helper()
+	items, err := f.Store.Items(f.T.Context(), box.ID, []storage.Range{{First: 1, Last: uint32(messages)}}, 0, messages)
+	f.Must(err)
+
+	var lessons []spam.SpamLesson
+	for _, it := range items {
+		lessons = append(lessons, spam.SpamLesson{Account: box.AccountID, Message: it.MessageID, Unwanted: true, Source: spam.LessonButton})
+	}
+	f.Must(f.AddLessons(f.T.Context(), lessons))
 }

@@ -33,6 +33,10 @@ var assets embed.FS
 // behalf of an account; in and out are its JSON input and result.
 type Operations interface {
 	Operate(ctx context.Context, by storage.Account, name string, in, out any) error
+
+	// The checks of the setup wizard.
+	CheckDomain(ctx context.Context, domain string) ([]web.SetupRecord, error)
+	Certificate(ctx context.Context) (web.SetupCertificate, error)
 }
 
 // Store provides the data that pages read without an operation. [storage.Store] implements it.
@@ -41,6 +45,7 @@ type Store interface {
 	AccountByAddress(ctx context.Context, address string) (storage.Account, error)
 	DomainAdministrators(ctx context.Context, domain string) ([]string, error)
 	OpenSQL(ctx context.Context, user storage.SQLUser, name string, consistency storage.Consistency) (storage.SQLSession, error)
+	GuardPrivileged(ctx context.Context, actor int64, names ...string) error
 }
 
 // Admin serves the administration pages.
@@ -48,7 +53,6 @@ type Admin struct {
 	shell    *web.Shell
 	ops      Operations
 	store    Store
-	guards   guardStore // nil if store is not one
 	now      func() time.Time
 	sections []*section
 	actions  map[string]action
@@ -60,7 +64,6 @@ type Admin struct {
 // New mounts the administration on a shell.
 func New(shell *web.Shell, ops Operations, store Store, now func() time.Time) (*Admin, error) {
 	a := &Admin{shell: shell, ops: ops, store: store, now: now, sections: allSections(), actions: allActions()}
-	a.guards, _ = store.(guardStore)
 
 	if err := shell.AddAssets(assets, "assets"); err != nil {
 		return nil, err
@@ -107,12 +110,11 @@ func (a *Admin) handler(section *section, next func(http.ResponseWriter, *call, 
 // call is one request to the administration.
 type call struct {
 	*web.Visit
-	ops    Operations
-	store  Store
-	guards guardStore // may be nil
-	scope  scope
-	req    *http.Request
-	now    time.Time
+	ops   Operations
+	store Store
+	scope scope
+	req   *http.Request
+	now   time.Time
 
 	checkedDomains *concurrent.Map // of the Admin
 
@@ -129,7 +131,7 @@ type call struct {
 }
 
 func (a *Admin) call(r *http.Request, v *web.Visit) (*call, error) {
-	c := &call{Visit: v, ops: a.ops, store: a.store, guards: a.guards, req: r, now: a.now(),
+	c := &call{Visit: v, ops: a.ops, store: a.store, req: r, now: a.now(),
 		checkedDomains: &a.checkedDomains,
 		Form:           url.Values{}, scope: scope{all: v.Account.Admin}}
 	if c.scope.all {

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 
@@ -34,13 +33,6 @@ func (s scope) has(subject string) bool {
 
 // within returns the scope as operations take it. An empty string means all domains.
 func (s scope) within() string { return strings.Join(s.domains, " ") }
-
-// guardStore is a [Store] that knows which addresses lead to privileged accounts.
-type guardStore interface {
-	GuardPrivileged(ctx context.Context, actor int64, names ...string) error
-}
-
-var _ guardStore = (*storage.Store)(nil)
 
 // denied returns the error for a subject outside a domain administrator's scope.
 func denied() error {
@@ -102,8 +94,5 @@ func (c *call) guard(names ...string) error {
 	if c.scope.all {
 		return nil
 	}
-	if c.guards == nil {
-		return denied()
-	}
-	return c.guards.GuardPrivileged(c.req.Context(), c.Account.ID, names...)
+	return c.store.GuardPrivileged(c.req.Context(), c.Account.ID, names...)
 }

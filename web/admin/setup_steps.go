@@ -8,17 +8,10 @@ import (
 
 	"trivet/internal/base/dnspurpose"
 	"trivet/internal/base/textutil"
-	"trivet/web"
 )
 
 // recordsTimeout bounds how long the overview waits for the DNS.
 const recordsTimeout = 2 * time.Second
-
-// wizardChecks is an [Operations] that also makes the checks of the setup wizard.
-type wizardChecks interface {
-	CheckDomain(ctx context.Context, domain string) ([]web.SetupRecord, error)
-	Certificate(ctx context.Context) (web.SetupCertificate, error)
-}
 
 // setupStep is an unfinished step of the setup, with its page in the wizard.
 type setupStep struct{ Title, Hint, Path string }
@@ -26,13 +19,8 @@ type setupStep struct{ Title, Hint, Path string }
 // setupSteps returns the unfinished steps in the wizard's order, and the findings that no step
 // replaces.
 func (c *call) setupSteps(found findings) (steps []setupStep, rest findings) {
-	wizard, ok := c.ops.(wizardChecks)
-	if !ok {
-		return nil, found
-	}
-
 	if slices.ContainsFunc(found, warnsOf("finding.self-signed")) {
-		if step, open := c.certificateStep(wizard); open {
+		if step, open := c.certificateStep(); open {
 			steps = append(steps, step)
 			found = slices.DeleteFunc(found, warnsOf("finding.self-signed", "finding.dav-untrusted"))
 		}
@@ -43,7 +31,7 @@ func (c *call) setupSteps(found findings) (steps []setupStep, rest findings) {
 		found = slices.DeleteFunc(found, noBackup)
 	}
 
-	if step, open := c.recordsStep(wizard, len(steps) == 0); open {
+	if step, open := c.recordsStep(len(steps) == 0); open {
 		steps = slices.Insert(steps, 0, step)
 	}
 	return steps, found
@@ -56,8 +44,8 @@ func warnsOf(keys ...string) func(finding) bool {
 
 // certificateStep is open until the wizard has its certificate. A name that lacks one after that is
 // a problem, not a step.
-func (c *call) certificateStep(wizard wizardChecks) (step setupStep, open bool) {
-	certificate, err := wizard.Certificate(c.req.Context())
+func (c *call) certificateStep() (step setupStep, open bool) {
+	certificate, err := c.ops.Certificate(c.req.Context())
 	if err != nil || certificate.Issued {
 		return step, false // the warnings stay
 	}
@@ -72,14 +60,14 @@ func (c *call) certificateStep(wizard wizardChecks) (step setupStep, open bool) 
 // recordsStep is open while a DNS record of the visitor's domain fails. If the DNS gives no answer,
 // it is open beside other steps, or if a record has failed before. Once the records were right, the
 // node stops asking, so that the overview of a finished server does not wait for the network.
-func (c *call) recordsStep(wizard wizardChecks, last bool) (step setupStep, open bool) {
+func (c *call) recordsStep(last bool) (step setupStep, open bool) {
 	domain := textutil.DomainOf(c.Account.Address)
 	right, checked := c.checkedDomains.Load(domain)
 	if checked && right.(bool) {
 		return step, false
 	}
 
-	failing, answered := failingRecords(c.req.Context(), wizard, domain)
+	failing, answered := c.failingRecords(domain)
 	if len(failing) == 0 && !answered {
 		step = setupStep{c.T("admin.step-records-check", domain), c.T("admin.step-records-unknown"), "/setup"}
 		return step, checked || !last
@@ -92,11 +80,11 @@ func (c *call) recordsStep(wizard wizardChecks, last bool) (step setupStep, open
 
 // failingRecords names the kinds of record for which 'domain check' fails, such as MX and SPF. A
 // warning is no failure: a backup MX or a lenient DMARC policy may be intended.
-func failingRecords(ctx context.Context, wizard wizardChecks, domain string) (kinds []string, answered bool) {
-	ctx, cancel := context.WithTimeout(ctx, recordsTimeout)
+func (c *call) failingRecords(domain string) (kinds []string, answered bool) {
+	ctx, cancel := context.WithTimeout(c.req.Context(), recordsTimeout)
 	defer cancel()
 
-	records, err := wizard.CheckDomain(ctx, domain)
+	records, err := c.ops.CheckDomain(ctx, domain)
 	if err != nil {
 		return nil, false
 	}

@@ -214,9 +214,6 @@ func (a *action) move(ctx context.Context) (err error) {
 }
 
 func (a *action) snooze(ctx context.Context) (err error) {
-	if a.basic {
-		return errUnsupported
-	}
 	if a.result.Until, err = a.postedTime(a.request, a.visit, a.argument); err != nil {
 		return err
 	}
@@ -267,9 +264,6 @@ func (a *action) undo(ctx context.Context) error {
 // moveBack returns messages to their origin. A plain move into or out of Junk would block or allow
 // their senders.
 func (a *action) moveBack(ctx context.Context, origin int64, s service.Selection) (moves []service.Moved, err error) {
-	if a.senders == nil {
-		return a.mailUser.Move(ctx, origin, s)
-	}
 	r := correction.Retraction{User: a.mailUser.Account, From: s.Mailbox, To: origin}
 	r.Messages = func() (ids []int64, _ error) {
 		messages, err := a.mailUser.Messages(ctx, s.Refs())

@@ -15,7 +15,7 @@ const maxBlockedNamed = 10
 // the messages, so that a link cannot supply them. A name that cannot be read is omitted: the move is
 // done, and its result must still offer Undo.
 func (m *backend) nameBlocked(ctx context.Context, v *web.Visit, a *actionResult, folders folderList) {
-	if a == nil || m.senders == nil || len(a.Undo) != 1 {
+	if a == nil || len(a.Undo) != 1 {
 		return
 	}
 	name, _, _ := strings.Cut(a.Undo[0], "~")

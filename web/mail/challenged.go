@@ -12,7 +12,7 @@ type challengedPage struct{ Messages []storage.KeptCopy }
 
 func (m *backend) listChallenged(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	if m.challenged == nil {
-		return errUnsupported
+		return web.ErrNotFound
 	}
 
 	p, err := m.newPage(r, v)
@@ -30,7 +30,7 @@ func (m *backend) listChallenged(w http.ResponseWriter, r *http.Request, v *web.
 
 func (m *backend) releaseChallenged(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	if m.challenged == nil {
-		return errUnsupported
+		return web.ErrNotFound
 	}
 
 	if err := m.challenged.Release(r.Context(), parseID(r.PathValue("id")), v.Account.ID); err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	service "trivet/internal/mail"
 	"trivet/storage"
 )
 
@@ -22,9 +23,9 @@ func (h *house) conversationAt(path string) string {
 }
 
 func TestConversationSpansFolders(t *testing.T) {
-	for name, wrap := range map[string]func(*storage.Store) Store{
-		"full":  func(s *storage.Store) Store { return s },
-		"basic": func(s *storage.Store) Store { return struct{ Store }{s} },
+	for name, wrap := range map[string]func(*storage.Store) service.Store{
+		"index": func(s *storage.Store) service.Store { return s },
+		"scan":  func(s *storage.Store) service.Store { return struct{ service.Store }{s} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHouseOn(t, wrap)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 )
@@ -33,7 +34,7 @@ func halfReadable(t *testing.T, raw string) *storage.Body {
 func TestDownloadOfHalfReadableAttachmentFails(t *testing.T) {
 	raw := "From: bob@example.org\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nText\r\n--b\r\n" +
 		"Content-Type: application/octet-stream\r\n\r\n" + strings.Repeat("123456\r\n", storage.ChunkSize/4) + "--b--\r\n"
-	h := newHouseOn(t, func(s *storage.Store) Store { return oneBody{s, halfReadable(t, raw)} })
+	h := newHouseOn(t, func(s *storage.Store) service.Store { return oneBody{s, halfReadable(t, raw)} })
 	uid := h.putRaw("INBOX", raw)
 
 	r, err := h.client.Get(fmt.Sprintf("%s/mail/m/%d/%d/part/2", h.url, h.boxes["INBOX"].ID, uid))

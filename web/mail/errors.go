@@ -41,7 +41,7 @@ func translate(err error) error {
 
 // explainInvalid replaces an error about invalid input with the text that has a key.
 func explainInvalid(err error, key string) error {
-	if storage.KindOf(err) == storage.KindInvalid && !errors.Is(err, errUnsupported) {
+	if storage.KindOf(err) == storage.KindInvalid {
 		return web.Refusal(storage.KindInvalid, key)
 	}
 	return err

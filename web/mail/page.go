@@ -30,9 +30,7 @@ type pageData struct {
 	now     time.Time         // in the visitor's zone
 	orders  url.Values        // see prefOrder
 
-	Basic       bool // the store is not a FullStore
 	Groupware   bool // calendars and contacts have their own pages
-	Later       bool // scheduled mail has its page
 	Unconfirmed int  // challenged messages that wait for the account
 
 	Preview    *preview
@@ -49,7 +47,7 @@ type pageData struct {
 // newPage reads the parts that every page has.
 func (m *backend) newPage(r *http.Request, v *web.Visit) (*pageData, error) {
 	p := &pageData{Pane: "item", Result: parseActionResult(r), now: m.now().In(v.Zone),
-		Basic: m.basic, Groupware: m.calendars != nil, Later: m.later != nil}
+		Groupware: m.calendars != nil}
 	prefs, err := m.store.Preferences(r.Context(), v.Account.ID)
 	if err != nil {
 		return nil, err

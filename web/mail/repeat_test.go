@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	service "trivet/internal/mail"
 	"trivet/storage"
 )
 
@@ -141,7 +142,7 @@ func (s overtaking) PutOutbox(ctx context.Context, o storage.Outgoing) (int64, e
 
 func TestSimultaneousPostsSendOnce(t *testing.T) {
 	first := make(chan func(), 1)
-	h := newHouseOn(t, func(s *storage.Store) Store { return overtaking{s, first} })
+	h := newHouseOn(t, func(s *storage.Store) service.Store { return overtaking{s, first} })
 	form := h.formOn(h.page("/mail/compose"))
 	first <- func() { h.has(h.pageAfter(form, nil), "Sent in 10 seconds") }
 

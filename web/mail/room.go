@@ -2,7 +2,6 @@ package mail
 
 import (
 	"cmp"
-	"context"
 	"embed"
 	"html/template"
 	"log/slog"
@@ -12,7 +11,6 @@ import (
 
 	"trivet/groupware"
 	"trivet/internal/base/memory"
-	"trivet/internal/base/work"
 	"trivet/internal/feature/challenge"
 	"trivet/internal/feature/correction"
 	service "trivet/internal/mail"
@@ -48,17 +46,16 @@ const (
 
 // Config holds the dependencies of a [Room].
 type Config struct {
-	Shell *web.Shell
-	Store Store // some features need a [FullStore]
-	// Service is the node's mail service, on the same Store. If it is nil, the webmail creates its
-	// own, which sends through Sender while [Room.Run] runs.
-	Service *service.Service
-	Sender  Sender
+	Shell   *web.Shell
+	Store   Store
+	Service *service.Service // on the same store
 	Mover   Mover
 	Logger  *slog.Logger     // nil: slog.Default
 	Clock   func() time.Time // nil: time.Now
-	// Leads reports whether this node sends the messages that are due.
-	Leads func() bool
+	// Scheduled lists and cancels the mail that waits to be sent.
+	Scheduled *later.Service
+	// Corrections undoes what a move into or out of Junk has taught.
+	Corrections *correction.Service
 	// Calendars records the answers to invitations. If it is nil, they are only mailed.
 	Calendars *groupware.Service
 	// Images fetches remote images. If it is nil, the webmail creates a proxy for a single node.
@@ -74,19 +71,17 @@ type Room struct {
 	reader   *reader
 	composer *composer
 	settings *settingsPages
-	leads    func() bool
 }
 
 // backend holds the dependencies that all parts share.
 type backend struct {
 	shell      *web.Shell
 	mail       *service.Service
-	store      settingsStore
-	basic      bool // the store is not a FullStore
+	store      Store
 	calendars  *groupware.Service
-	later      *later.Service      // nil unless the store is a node's
-	senders    *correction.Service // likewise
-	challenged *challenge.Service  // may be nil
+	later      *later.Service
+	senders    *correction.Service
+	challenged *challenge.Service // may be nil
 	budget     *memory.Budget
 	log        *slog.Logger
 	now        func() time.Time
@@ -115,39 +110,27 @@ type composer struct {
 type settingsPages struct {
 	*backend
 	mover   Mover
-	notes   notingMover // nil if mover is not one
-	signIns signInMover // likewise
-	maxMbox int64       // MaxMbox, except in tests
+	maxMbox int64 // MaxMbox, except in tests
 }
 
 func newRoom(cfg Config) *Room {
-	b := &backend{shell: cfg.Shell, mail: cfg.Service, store: fullStore(cfg.Store), budget: cfg.Memory,
+	b := &backend{shell: cfg.Shell, mail: cfg.Service, store: cfg.Store, budget: cfg.Memory,
+		later: cfg.Scheduled, senders: cfg.Corrections,
 		calendars: cfg.Calendars, challenged: cfg.Challenged, log: cmp.Or(cfg.Logger, slog.Default()), now: cfg.Clock}
-	_, b.basic = b.store.(basicStore)
-	b.later = scheduledMail(cfg.Store)
-	if b.mail == nil {
-		b.mail = newService(cfg)
-	}
 	if b.now == nil {
 		b.now = time.Now
 	}
-	b.senders = corrections(cfg.Store, b.now, b.log)
 	r := &reader{backend: b, clean: sanitize.NewCleaner(), pdf: pdfchild.NewRenderer(),
 		unzipping: make(chan struct{}, maxUnzipping), images: cfg.Images}
 	if r.images == nil {
 		r.images = localImageProxy(b.now)
 	}
 
-	pages := &settingsPages{backend: b, mover: cfg.Mover, maxMbox: MaxMbox}
-	pages.notes, _ = cfg.Mover.(notingMover)
-	pages.signIns, _ = cfg.Mover.(signInMover)
-
 	return &Room{
 		backend:  b,
 		reader:   r,
 		composer: &composer{b, r},
-		settings: pages,
-		leads:    cfg.Leads,
+		settings: &settingsPages{backend: b, mover: cfg.Mover, maxMbox: MaxMbox},
 	}
 }
 
@@ -166,11 +149,6 @@ func New(cfg Config) (*Room, error) {
 	m.addSettings()
 	m.shell.AddSearch(m.searchSource())
 	return m, nil
-}
-
-// Run sends the messages and ends the snoozes that are due while this node leads, until ctx ends.
-func (m *Room) Run(ctx context.Context) {
-	work.Worker{Leads: m.leads, Log: m.log}.Run(ctx, m.mail.Jobs()...)
 }
 
 const changeSettings = "POST /mail/settings/{tab}"

@@ -21,7 +21,10 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/feature/correction"
 	service "trivet/internal/mail"
+	"trivet/internal/mail/later"
+	"trivet/internal/mail/submit"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 	"trivet/web"
@@ -29,6 +32,8 @@ import (
 
 // house is a webmail with ann and bob, and a browser of ann's.
 type house struct {
+	*submit.Service // delivers notices
+
 	t      testing.TB
 	store  *storage.Store
 	room   *Room
@@ -45,18 +50,18 @@ type house struct {
 	brought string   // by file
 }
 
-func (h *house) Check(Letter) error {
+func (h *house) Check(context.Context, submit.Request) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.checked
 }
 
-func (h *house) Send(_ context.Context, l Letter) error {
-	text, err := io.ReadAll(l.Body)
+func (h *house) Send(_ context.Context, r submit.Request) error {
+	text, err := io.ReadAll(r.Message)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err == nil && h.refuse == nil {
-		h.sent = append(h.sent, l.From+" -> "+strings.Join(l.To, " ")+"\n"+string(text))
+		h.sent = append(h.sent, r.Sender+" -> "+strings.Join(r.To, " ")+"\n"+string(text))
 	}
 	return h.refuse
 }
@@ -84,11 +89,11 @@ func (h *house) advance(d time.Duration) {
 
 func newHouse(t testing.TB) *house {
 	t.Helper()
-	return newHouseOn(t, func(s *storage.Store) Store { return s })
+	return newHouseOn(t, func(s *storage.Store) service.Store { return s })
 }
 
-// newHouseOn shows the webmail its store through a wrapper.
-func newHouseOn(t testing.TB, wrap func(*storage.Store) Store) *house {
+// newHouseOn shows the mail service its store through a wrapper.
+func newHouseOn(t testing.TB, wrap func(*storage.Store) service.Store) *house {
 	t.Helper()
 	s := storagetest.Open(t, storage.Config{SearchSettle: 50 * time.Millisecond})
 	h := &house{t: t, store: s, now: time.Now(), boxes: map[string]storage.Mailbox{}}
@@ -103,8 +108,14 @@ func newHouseOn(t testing.TB, wrap func(*storage.Store) Store) *house {
 	h.must(err)
 	server, err := web.NewServer(web.Config{Store: s})
 	h.must(err)
-	h.room, err = New(Config{Shell: server.Shell(), Store: wrap(s), Sender: h, Mover: h,
-		Clock: h.clock, Logger: slog.New(slog.DiscardHandler), Leads: func() bool { return true }})
+	log := slog.New(slog.DiscardHandler)
+	h.Service = submit.New(submit.Config{Logger: log, Clock: h.clock, Store: s, Directory: s, Preferences: s, Scripts: s.Scripts()})
+	mail := service.Config{Store: wrap(s), Sender: h, Unsubscribe: h.Unsubscribe, Logger: log, Now: h.clock}
+	if mail.Store == s { // a wrapper sees the reads only without the index
+		mail.Index = s.MailIndex
+	}
+	h.room, err = New(Config{Shell: server.Shell(), Store: s, Service: service.New(mail), Mover: h, Clock: h.clock, Logger: log,
+		Scheduled: later.New(s), Corrections: &correction.Service{Store: s, Now: h.clock, Log: log}})
 	h.must(err)
 	h.serve(server)
 	list, err := s.Mailboxes(ctx, h.ann.ID)
@@ -529,15 +540,15 @@ func TestWhatCannotBeSent(t *testing.T) {
 		h.checked = nil
 		switch name {
 		case "of another":
-			h.checked = &Refused{Text: "not yours"}
+			h.checked = &submit.Error{Code: 550, Text: "not yours"}
 		case "unknown":
-			h.checked = &Refused{Text: "bib@example.org: No such user here", Status: "5.1.1", Recipient: "bib@example.org"}
+			h.checked = &submit.Error{Code: 550, Text: "bib@example.org: No such user here", Enhanced: [3]int{5, 1, 1}, Recipient: "bib@example.org"}
 		}
 		if status, body := send(test.form); status != http.StatusUnprocessableEntity || !strings.Contains(body, test.says) || !strings.Contains(body, "what I typed") {
 			t.Errorf("%s: %d %s", name, status, body)
 		}
 	}
-	h.checked, h.refuse = nil, &Refused{Text: "No such host"}
+	h.checked, h.refuse = nil, &submit.Error{Code: 550, Text: "No such host"}
 	send(url.Values{"to": {"bob@example.org"}})
 	h.advance(UndoTime)
 	h.room.mail.ProcessDue(t.Context())
@@ -547,7 +558,7 @@ func TestWhatCannotBeSent(t *testing.T) {
 		t.Fatalf("the outbox has %+v", waiting)
 	}
 	h.has(h.page("/mail/compose?draft="+messageName(waiting[0].Mailbox, waiting[0].UID)), "This was not sent:", "No such host")
-	h.refuse = &Refused{Text: "Later", Temporary: true}
+	h.refuse = &submit.Error{Code: 451, Text: "Later"}
 	send(url.Values{"to": {"bob@example.org"}})
 	h.later(UndoTime)
 	if waiting, err = h.store.Outbox(t.Context(), h.ann.ID); err != nil || len(waiting) != 1 || waiting[0].Problem != "" {

@@ -11,9 +11,6 @@ import (
 type scheduledPage struct{ Messages []later.Message }
 
 func (m *composer) listScheduled(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	if m.later == nil {
-		return errUnsupported
-	}
 	p, err := m.newPage(r, v)
 	if err != nil {
 		return err
@@ -27,9 +24,6 @@ func (m *composer) listScheduled(w http.ResponseWriter, r *http.Request, v *web.
 }
 
 func (m *composer) cancelScheduled(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	if m.later == nil {
-		return errUnsupported
-	}
 	if err := m.later.Cancel(r.Context(), v.Account.ID, r.PathValue("id")); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	service "trivet/internal/mail"
 	"trivet/internal/testkit/await"
 	"trivet/internal/testkit/need"
 	"trivet/storage"
@@ -67,7 +68,7 @@ func (s countingStore) Items(
 func TestSearchReadsLittle(t *testing.T) {
 	need.FullRun(t)
 	var read atomic.Int64
-	h := newHouseOn(t, func(s *storage.Store) Store { return countingStore{s, &read} })
+	h := newHouseOn(t, func(s *storage.Store) service.Store { return countingStore{s, &read} })
 	h.incoming("From: qz@x\nTo: shop@x\nSubject: odd\n\nA table, a mailer: я\n")
 	h.fill(1000, func(i int) string {
 		return fmt.Sprintf("From: Big Shop <shop@x>\nTo: ann@x\nSubject: report %d\n", i) +

@@ -76,15 +76,11 @@ var tabs = []struct {
 	{sidebar.Folders, []string{"folders", "labels", "sharing"}}, {sidebar.Import, []string{transferTab}},
 }
 
-func (m *backend) lacks(part string) bool {
-	return m.basic && (part == "templates" || part == "sharing")
-}
-
 // addSettings lists the webmail's pages among the user's settings.
 func (m *backend) addSettings() {
 	for _, tab := range tabs {
 		whole := ""
-		for _, part := range slices.DeleteFunc(slices.Clone(tab.parts), m.lacks) {
+		for _, part := range tab.parts {
 			path := strings.TrimSuffix("/mail/settings/"+part, "/"+firstTab)
 			m.shell.AddSettings(tab.heading, sidebar.Link{Path: path, Label: "mail.tab-" + part, First: true, PartOf: whole})
 			whole = cmp.Or(whole, path)
@@ -93,11 +89,11 @@ func (m *backend) addSettings() {
 }
 
 // partsWith returns a part, and then the others of its page.
-func (m *backend) partsWith(part string) []string {
+func partsWith(part string) []string {
 	parts := []string{part}
 	for _, tab := range tabs {
 		for _, other := range tab.parts {
-			if slices.Contains(tab.parts, part) && other != part && !m.lacks(other) {
+			if slices.Contains(tab.parts, part) && other != part {
 				parts = append(parts, other)
 			}
 		}
@@ -128,7 +124,7 @@ func (m *settingsPages) renderSettings(
 		return err
 	}
 	s := &settings{Tab: cmp.Or(r.PathValue("tab"), firstTab), Done: r.URL.Query().Get("done") == "1"}
-	s.Parts = m.partsWith(s.Tab)
+	s.Parts = partsWith(s.Tab)
 	for _, part := range s.Parts {
 		if err := m.readPart(r, v, p, s, part, importErr); err != nil {
 			return err
@@ -163,9 +159,7 @@ func (m *settingsPages) readPart(r *http.Request, v *web.Visit, p *pageData, s *
 		s.Days = int(cmp.Or(s.Vacation.Every/day, storage.DefaultVacationEvery/day))
 	case transferTab:
 		s.Moving, s.Largest = m.mover.Import(v.Account.ID), m.maxMbox
-		if m.notes != nil {
-			s.Notes = m.notes.ExportNotes(v.Account.ID)
-		}
+		s.Notes = m.mover.ExportNotes(v.Account.ID)
 		s.Elsewhere = Elsewhere{Server: r.PostFormValue("server"), User: r.PostFormValue("user"),
 			Into: r.PostFormValue("into"), Pin: r.PostFormValue("pin")}
 		s.Login, err = m.remoteLogin(ctx, importErr)

@@ -30,15 +30,9 @@ type Mover interface {
 	StopImport(account int64)
 	// Export writes a mailbox as an mbox.
 	Export(ctx context.Context, who storage.Account, mailbox string, w io.Writer) error
-}
-
-// notingMover is a [Mover] that reports, in English, what an account's exports could not preserve.
-type notingMover interface {
+	// ExportNotes reports, in English, what an account's exports could not preserve.
 	ExportNotes(account int64) []string
-}
-
-// signInMover is a [Mover] that can import from some hosts with OAuth, if the password is empty.
-type signInMover interface {
+	// SignInHosts returns the hosts from which an import with an empty password signs in by OAuth.
 	SignInHosts(context.Context) ([]string, error)
 }
 
@@ -53,10 +47,7 @@ type remoteLogin struct {
 func (m *settingsPages) remoteLogin(ctx context.Context, failure error) (remoteLogin, error) {
 	signIn, _ := errors.AsType[remoteauth.SignInRequired](failure)
 	login := remoteLogin{SignIn: signIn.URL, Untrusted: remoteauth.Untrusted(failure)}
-	if m.signIns == nil {
-		return login, nil
-	}
-	hosts, err := m.signIns.SignInHosts(ctx)
+	hosts, err := m.mover.SignInHosts(ctx)
 	login.Hosts = strings.Join(hosts, ", ")
 	return login, err
 }

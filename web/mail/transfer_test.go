@@ -96,3 +96,5 @@ func TestNotesOfDownloadsAreShown(t *testing.T) {
 	h := newHouse(t)
 	h.has(h.page("/mail/settings/moving"), "3 of Work: &lt;lost&gt;")
 }
+
+func (h *house) SignInHosts(context.Context) ([]string, error) { return nil, nil }

@@ -11,7 +11,7 @@ import (
 
 func TestSendRefusesFilesThatAreTooLargeTogether(t *testing.T) {
 	h := newHouse(t)
-	h.room.mail = service.New(service.Config{Store: h.store, Sender: senderAdapter{h, h.store},
+	h.room.mail = service.New(service.Config{Store: h.store, Sender: h,
 		MaxMessageSize: func() int64 { return 100_000 }})
 	h.has(h.page("/mail/compose"), `data-limit="72000"`, "up to 72")
 

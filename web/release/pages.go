@@ -33,9 +33,13 @@ type Desk interface {
 	// Proven reports whether proof is a valid proof of work for token.
 	Proven(token, proof string) bool
 	Now() time.Time
+	// Waiting returns a challenged message that a digest lists, and ReleaseFor delivers it. Both fail with
+	// KindNotFound if the message is gone.
+	Waiting(ctx context.Context, id, account int64) (_ Letter, waits bool, _ error)
+	ReleaseFor(ctx context.Context, id, account int64) error
 }
 
-// Lists is implemented by a [Desk] that lets members unsubscribe by a link.
+// Lists lets members unsubscribe by a link.
 type Lists interface {
 	// List returns the list's name, or else its address. Further lines name the groups within it that the
 	// member would leave too. It fails with KindNotFound if the address is no longer a member.
@@ -44,12 +48,6 @@ type Lists interface {
 	Leave(ctx context.Context, m Membership) error
 }
 
-// waitingDesk is implemented by a [Desk] whose digests list challenged mail. Both methods fail with
-// KindNotFound if the message is gone.
-type waitingDesk interface {
-	Waiting(ctx context.Context, id, account int64) (_ Letter, waits bool, _ error)
-	ReleaseFor(ctx context.Context, id, account int64) error
-}
 
 // Letter holds the header fields of a message that the page shows.
 type Letter struct {
@@ -66,11 +64,11 @@ type pages struct {
 }
 
 // Mount adds the pages to shell. bits is the difficulty of the proof of work, in leading zero bits.
-func Mount(shell *web.Shell, backend Desk, bits int) error {
+func Mount(shell *web.Shell, backend Desk, lists Lists, bits int) error {
 	if err := shell.AddAssets(assets, "assets"); err != nil {
 		return err
 	}
-	p := &pages{backend: backend, bits: bits, shell: shell}
+	p := &pages{backend: backend, lists: lists, bits: bits, shell: shell}
 	p.challenge = shell.LazyPage(templates, "templates/challenge.html")
 	p.release = shell.LazyPage(templates, "templates/release.html")
 	p.leave = shell.LazyPage(templates, "templates/leave.html")
@@ -78,10 +76,8 @@ func Mount(shell *web.Shell, backend Desk, bits int) error {
 	shell.Mount("POST /challenge/{token}", web.Access{Body: maxForm}, p.answer)
 	shell.Mount("GET /release/{token}", web.Access{Body: maxForm}, p.show)
 	shell.Mount("POST /release/{token}", web.Access{Body: maxForm}, p.free)
-	if p.lists, _ = backend.(Lists); p.lists != nil {
 		shell.Mount("GET /leave/{token}", web.Access{Body: maxForm}, p.member)
 		shell.Mount("POST /leave/{token}", web.Access{Body: maxForm}, p.unsubscribe)
-	}
 	return nil
 }
 
@@ -204,14 +200,13 @@ func (p *pages) releaseOf(r *http.Request) (releasePage, error) {
 	}
 
 	waits := true
-	desk, hasWaiting := p.backend.(waitingDesk)
 	if j, ok := links.OpenJunk(page.Token, p.backend.Now()); ok {
 		page.Letter, err = p.backend.Junked(ctx, j)
 		page.release = func() error { return p.backend.Unjunk(ctx, j) }
-	} else if id, account, ok := links.openWaiting(page.Token); ok && hasWaiting {
+	} else if id, account, ok := links.openWaiting(page.Token); ok {
 		page.Kind = "challenged"
-		page.Letter, waits, err = desk.Waiting(ctx, id, account)
-		page.release = func() error { return desk.ReleaseFor(ctx, id, account) }
+		page.Letter, waits, err = p.backend.Waiting(ctx, id, account)
+		page.release = func() error { return p.backend.ReleaseFor(ctx, id, account) }
 	} else {
 		return page, nil
 	}

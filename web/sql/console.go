@@ -32,14 +32,22 @@ const (
 // countTime is the time limit for counting rows. Only tests change it.
 var countTime = 500 * time.Millisecond
 
-// Catalogue is the part of storage that the console uses. [storage.Store] implements it.
+// Catalogue is the part of storage that the console uses, and the address of the sql listener.
 type Catalogue interface {
 	Databases
 	Databases(ctx context.Context, dropped bool) ([]storage.Database, error)
-	SavedQueries(ctx context.Context, account int64, database string) ([]storage.SavedQuery, error)
-	SaveQuery(ctx context.Context, account int64, database, name, sql string) error
 	RemoveSavedQuery(ctx context.Context, account int64, database, name string) error
 	Note(e storage.JournalEntry)
+	CreateDatabaseIn(ctx context.Context, dialect, name, owner string, quota int64) (storage.Database, error)
+	Mailboxes(ctx context.Context, account int64) ([]storage.Mailbox, error)
+	SharedMailboxes(ctx context.Context, account int64, address string) ([]storage.Shared, error)
+	UsesDatabases(ctx context.Context, account int64) (bool, error)
+	// SQLAddress returns the name by which clients reach the server, and the port of its sql
+	// listener, or 0 if that is off.
+	SQLAddress() (host string, port int)
+	TeamQueries(ctx context.Context, account int64, database string) ([]storage.TeamQuery, error)
+	SaveTeamQuery(ctx context.Context, database string, q storage.TeamQuery) error
+	Account(ctx context.Context, id int64) (storage.Account, error)
 }
 
 // Freshness describes how up to date a node's data is.
@@ -63,13 +71,6 @@ type Console struct {
 	page     *template.Template
 	designer *template.Template
 	queries  map[string][]NamedQuery
-
-	// The optional parts of store. Each may be nil, and the console then lacks that feature.
-	creator   databaseCreator
-	listener  reachableCatalogue
-	mailboxes mailboxLister
-	team      teamStore
-	usage     usageCatalogue
 
 	scheduler scheduler // may be nil
 
@@ -98,13 +99,6 @@ func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Fre
 		copies:    transferSlots{own: map[int64]int{}},
 		maxImport: MaxImport,
 	}
-
-	// Catalogue is released, and so cannot gain these methods.
-	c.creator, _ = store.(databaseCreator)
-	c.listener, _ = store.(reachableCatalogue)
-	c.mailboxes, _ = store.(mailboxLister)
-	c.team, _ = store.(teamStore)
-	c.usage, _ = store.(usageCatalogue)
 
 	if err := shell.AddAssets(assets, "assets"); err != nil {
 		return nil, err

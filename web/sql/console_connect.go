@@ -13,13 +13,6 @@ import (
 
 const defaultPort = 5432
 
-// reachableCatalogue is a [Catalogue] for which the console shows connection strings.
-type reachableCatalogue interface {
-	// SQLAddress returns the name by which clients reach the server, and the port of its sql
-	// listener, or 0 if that is off.
-	SQLAddress() (host string, port int)
-}
-
 // connection tells how programs reach a database.
 type connection struct {
 	URL string // without a password
@@ -28,11 +21,7 @@ type connection struct {
 
 // connection returns the visitor's way to the database of q, or nil if the address is unknown.
 func (c *Console) connection(v *web.Visit, q query) *connection {
-	if c.listener == nil {
-		return nil
-	}
-
-	host, port := c.listener.SQLAddress()
+	host, port := c.store.SQLAddress()
 	options := url.Values{"sslmode": {"require"}}
 	if q.Database == storage.MailDatabase && q.postgreSQL {
 		q.Database = mailview.PostgreSQLDatabase

@@ -10,13 +10,6 @@ import (
 	"trivet/web"
 )
 
-// databaseCreator is a [Catalogue] that can create databases.
-type databaseCreator interface {
-	CreateDatabaseIn(ctx context.Context, dialect, name, owner string, quota int64) (storage.Database, error)
-}
-
-var _ databaseCreator = (*storage.Store)(nil)
-
 // databasesPage lists the visitor's databases, with the form for a new one.
 type databasesPage struct {
 	Databases              []databaseEntry
@@ -78,12 +71,8 @@ func (c *Console) firstTables(ctx context.Context, v *web.Visit, database string
 
 // createDatabase creates a database that the visiting administrator owns, and opens it.
 func (c *Console) createDatabase(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	if c.creator == nil {
-		return web.ErrNotFound
-	}
-
 	p := databasesPage{Name: strings.TrimSpace(r.PostFormValue("name")), Dialect: r.PostFormValue("dialect")}
-	_, err := c.creator.CreateDatabaseIn(r.Context(), p.Dialect, p.Name, v.Account.Address, 0)
+	_, err := c.store.CreateDatabaseIn(r.Context(), p.Dialect, p.Name, v.Account.Address, 0)
 	if err == nil {
 		c.audit(v, "database.create", p.Name, "done")
 		http.Redirect(w, r, query{Database: p.Name}.url(), http.StatusSeeOther)

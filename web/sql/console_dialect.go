@@ -133,3 +133,18 @@ func (c *Console) offerDialect(ctx context.Context, v *web.Visit, p *page) *fiel
 	}
 	return &field{dialectTitles[other.Dialect], other.url()}
 }
+
+// newExecutionWithoutDialect opens a session for a link or saved query on mail that names no dialect.
+// Earlier releases stored such queries, and ran them in SQLite's dialect, or in PostgreSQL's if only that took them.
+func (c *Console) newExecutionWithoutDialect(ctx context.Context, v *web.Visit, q query) (*execution, error) {
+	q.Dialect = dialect.SQLite
+	if other := q.inOtherDialect(); !c.accepts(ctx, v, q) && c.accepts(ctx, v, other) {
+		q = other
+	}
+
+	e, err := c.newExecution(ctx, v, q)
+	if err == nil {
+		e.guessed = true
+	}
+	return e, err
+}

@@ -14,6 +14,7 @@ import (
 	"trivet/format/sheet"
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/storage/importtrial"
 	"trivet/internal/storage/question"
 	"trivet/internal/storage/tablefile"
 	"trivet/storage"
@@ -87,6 +88,8 @@ type Files interface {
 	// Export writes a consistent snapshot of the database to a new file. Afterwards the session can
 	// only be closed.
 	Export(ctx context.Context, session storage.SQLSession, f File) error
+	// Try runs an import without keeping anything.
+	Try(ctx context.Context, session storage.SQLSession, f File) (*importtrial.Report, error)
 }
 
 // transferSlots counts the imports and exports that run. It is safe for concurrent use.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/storage/importtrial"
 	"trivet/storage"
 )
 
@@ -25,6 +26,10 @@ func (c sizeFiles) Import(_ context.Context, _ storage.SQLSession, f File) (Copi
 		return Copied{}, err
 	}
 	return Copied{Tables: 1, Rows: info.Size()}, nil
+}
+
+func (c sizeFiles) Try(context.Context, storage.SQLSession, File) (*importtrial.Report, error) {
+	return nil, nil
 }
 
 func (c sizeFiles) Export(context.Context, storage.SQLSession, File) error {

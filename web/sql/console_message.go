@@ -10,22 +10,14 @@ import (
 	"trivet/storage"
 )
 
-// mailboxLister is a [Catalogue] that knows which mailboxes an account can open in the webmail.
-type mailboxLister interface {
-	Mailboxes(ctx context.Context, account int64) ([]storage.Mailbox, error)
-	SharedMailboxes(ctx context.Context, account int64, address string) ([]storage.Shared, error)
-}
-
-var _ mailboxLister = (*storage.Store)(nil)
-
 // linkMessages links the rows of a result to their messages. Administrators see the rows of all
 // accounts, but get links only to mail that they can open.
 func (c *Console) linkMessages(ctx context.Context, reader storage.Account, g *grid) error {
-	if c.mailboxes == nil || g.places == nil {
+	if g.places == nil {
 		return nil
 	}
 
-	own, err := c.mailboxes.Mailboxes(ctx, reader.ID)
+	own, err := c.store.Mailboxes(ctx, reader.ID)
 	if err != nil {
 		return err
 	}
@@ -35,7 +27,7 @@ func (c *Console) linkMessages(ctx context.Context, reader storage.Account, g *g
 		readable[m.ID] = true
 	}
 
-	shared, err := c.mailboxes.SharedMailboxes(ctx, reader.ID, reader.Address)
+	shared, err := c.store.SharedMailboxes(ctx, reader.ID, reader.Address)
 	for _, m := range shared {
 		readable[m.ID] = m.Rights.Has(storage.RightRead)
 	}

@@ -17,15 +17,6 @@ const (
 	panelTime = 3 * time.Second // for each
 )
 
-// teamStore is a [Catalogue] whose saved queries have views and can be shared.
-type teamStore interface {
-	TeamQueries(ctx context.Context, account int64, database string) ([]storage.TeamQuery, error)
-	SaveTeamQuery(ctx context.Context, database string, q storage.TeamQuery) error
-	Account(ctx context.Context, id int64) (storage.Account, error)
-}
-
-var _ teamStore = (*storage.Store)(nil)
-
 // savedEntry is a query with a name.
 type savedEntry struct {
 	query
@@ -38,17 +29,13 @@ type savedEntry struct {
 func (c *Console) savedQueries(
 	ctx context.Context, v *web.Visit, database string,
 ) (all []savedEntry, err error) {
-	if c.team == nil {
-		return c.unsharedQueries(ctx, v, database)
-	}
-
-	list, err := c.team.TeamQueries(ctx, v.Account.ID, database)
+	list, err := c.store.TeamQueries(ctx, v.Account.ID, database)
 	for _, q := range list {
 		s := savedEntry{query: savedQuery(database, q), Name: q.Name, Shared: q.Shared}
 		if q.Account == v.Account.ID {
 			s.SavedAs = q.Name
 		} else {
-			author, err := c.team.Account(ctx, q.Account)
+			author, err := c.store.Account(ctx, q.Account)
 			if err != nil {
 				return nil, err
 			}

@@ -95,10 +95,6 @@ func (c *Console) findOwn(ctx context.Context, v *web.Visit, database, name stri
 
 // storeQuery saves q under the name q.SavedAs, with the sharing and the schedule that a form asks for.
 func (c *Console) storeQuery(ctx context.Context, v *web.Visit, q query, form url.Values) error {
-	if c.team == nil {
-		return c.store.SaveQuery(ctx, v.Account.ID, q.Database, q.SavedAs, q.SQL)
-	}
-
 	view := q.form()
 	for _, key := range []string{keySQL, keyPage, keyWrite, keyFormat, keySaved} {
 		view.Del(key)
@@ -107,7 +103,7 @@ func (c *Console) storeQuery(ctx context.Context, v *web.Visit, q query, form ur
 	stored := storage.TeamQuery{Account: v.Account.ID, SavedQuery: storage.SavedQuery{Name: q.SavedAs, SQL: q.SQL}}
 	stored.View = view.Encode()
 	stored.Shared = form.Has("shared")
-	if err := c.team.SaveTeamQuery(ctx, q.Database, stored); err != nil || !form.Has(fieldSchedule) {
+	if err := c.store.SaveTeamQuery(ctx, q.Database, stored); err != nil || !form.Has(fieldSchedule) {
 		return err
 	}
 

@@ -6,16 +6,8 @@ import (
 	"strings"
 
 	"trivet/internal/base/sidebar"
-	"trivet/storage"
 	"trivet/web"
 )
-
-// usageCatalogue is a [Catalogue] that tells quickly whether an account has a database.
-type usageCatalogue interface {
-	UsesDatabases(ctx context.Context, account int64) (bool, error)
-}
-
-var _ usageCatalogue = (*storage.Store)(nil)
 
 func (c *Console) addNavigation() {
 	c.shell.AddNav(web.NavItem{Path: "/sql", Label: "sql.title", Role: web.User, Unless: c.onlyMail})
@@ -25,10 +17,10 @@ func (c *Console) addNavigation() {
 
 // onlyMail reports whether the visitor has no database except the views of their mail.
 func (c *Console) onlyMail(v *web.Visit) bool {
-	if c.usage == nil || v.Account.Admin {
+	if v.Account.Admin {
 		return false
 	}
-	uses, err := c.usage.UsesDatabases(context.Background(), v.Account.ID)
+	uses, err := c.store.UsesDatabases(context.Background(), v.Account.ID)
 	return err == nil && !uses
 }
 

@@ -15,17 +15,11 @@ import (
 	"trivet/web"
 )
 
-// trier is a [Files] that can run an import without keeping anything.
-type trier interface {
-	Try(ctx context.Context, session storage.SQLSession, f File) (*importtrial.Report, error)
-}
-
 // try adds the result of a trial to a review that has no open question.
 func (c *Console) try(ctx context.Context, session storage.SQLSession, p *filesPage, f File) (err error) {
 	r := p.Review
-	files, canTry := c.files.(trier)
-	if canTry && !r.IsOpen() {
-		if r.Trial, err = files.Try(ctx, session, r.imported(f)); err != nil {
+	if !r.IsOpen() {
+		if r.Trial, err = c.files.Try(ctx, session, r.imported(f)); err != nil {
 			return err
 		}
 	}

@@ -11,11 +11,6 @@ import (
 	"trivet/storage/message"
 )
 
-// ExcerptStore caches the header fields that clients fetch for message lists.
-type ExcerptStore interface {
-	Excerpts(kind string) *storage.Excerpts
-}
-
 // excerpts returns the cache for f's header fields, if f needs nothing else of the body.
 func (s *Fetcher) excerpts(f *Request) *storage.Excerpts {
 	var section *wire.Section
@@ -29,10 +24,10 @@ func (s *Fetcher) excerpts(f *Request) *storage.Excerpts {
 		section = &f.items[i].section
 	}
 
-	if s.excerptStore == nil || section == nil {
+	if section == nil {
 		return nil
 	}
-	return s.excerptStore.Excerpts(fmt.Sprintf("%d %q", section.Kind, section.Fields))
+	return s.store.Excerpts(fmt.Sprintf("%d %q", section.Kind, section.Fields))
 }
 
 func namesFields(s wire.Section) bool {

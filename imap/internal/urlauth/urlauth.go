@@ -42,29 +42,11 @@ func readMechanism(c *command.Call) {
 	}
 }
 
-// KeyStore has the methods that URLAUTH needs beyond those of [Store].
-type KeyStore interface {
-	AccountByAddress(ctx context.Context, address string) (storage.Account, error)
-	KeepsURLKeys() bool
-	URLKey(ctx context.Context, account, mailbox int64) ([]byte, error)
-	MakeURLKey(ctx context.Context, account, mailbox int64, replace bool) ([]byte, error)
-	RemoveURLKeys(ctx context.Context, account int64) error
-	URLSubmitters(ctx context.Context) ([]string, error)
-}
-
-var _ KeyStore = (*storage.Store)(nil)
-
 // Offered reports whether the capability URLAUTH is announced.
-func (s *Resolver) Offered() bool { return s.keys != nil && s.keys.KeepsURLKeys() }
-
-// errNoKeys answers the commands of URLAUTH if the store keeps no keys.
-var errNoKeys = command.No("CANNOT", "URLAUTH is not offered here")
+func (s *Resolver) Offered() bool { return s.store.KeepsURLKeys() }
 
 // GenURLAuth answers GENURLAUTH.
 func (s *Resolver) GenURLAuth(c *command.Call) error {
-	if s.keys == nil {
-		return errNoKeys
-	}
 	urls, err := urlList(c, func() { readMechanism(c) })
 	if err != nil {
 		return err
@@ -103,9 +85,9 @@ func (s *Resolver) authorise(text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	key, err := s.keys.URLKey(ctx, s.Who.AccountID, box.ID)
+	key, err := s.store.URLKey(ctx, s.Who.AccountID, box.ID)
 	if err == nil && key == nil {
-		key, err = s.keys.MakeURLKey(ctx, s.Who.AccountID, box.ID, false)
+		key, err = s.store.MakeURLKey(ctx, s.Who.AccountID, box.ID, false)
 	}
 	return u.Sign(key), err
 }
@@ -122,9 +104,6 @@ func isMissing(err error) bool {
 
 // URLFetch answers URLFETCH. It returns NIL for an unavailable URL without giving the reason.
 func (s *Resolver) URLFetch(c *command.Call) error {
-	if s.keys == nil {
-		return errNoKeys
-	}
 	urls, err := urlList(c, func() {})
 	if err != nil {
 		return err
@@ -194,8 +173,7 @@ func (s *Resolver) fetchURL(text string) (content, error) {
 // key.
 func (s *Resolver) authority(ctx context.Context,
 	u imapurl.Authorised) (box folder.Mailbox, key []byte, err error) {
-	store := s.keys
-	owner, err := store.AccountByAddress(ctx, u.Owner)
+	owner, err := s.store.AccountByAddress(ctx, u.Owner)
 	if err == nil && owner.Disabled {
 		err = command.No("", "The account is disabled")
 	}
@@ -203,7 +181,7 @@ func (s *Resolver) authority(ctx context.Context,
 		box, err = s.folders.FindFor(ctx, owner.ID, owner.Address, u.Mailbox, storage.RightRead)
 	}
 	if err == nil {
-		key, err = store.URLKey(ctx, owner.ID, box.ID)
+		key, err = s.store.URLKey(ctx, owner.ID, box.ID)
 	}
 	return box, key, err
 }
@@ -214,7 +192,7 @@ func (s *Resolver) mayUse(ctx context.Context, u imapurl.Authorised) (bool, erro
 	case "user":
 		return strings.EqualFold(u.User, s.Who.Address), nil
 	case "submit": // the submission server checks on whose behalf it submits
-		submitters, err := s.keys.URLSubmitters(ctx)
+		submitters, err := s.store.URLSubmitters(ctx)
 		return slices.Contains(submitters, s.Who.Address), err
 	}
 	return true, nil // every session that gets here is authenticated
@@ -222,13 +200,10 @@ func (s *Resolver) mayUse(ctx context.Context, u imapurl.Authorised) (bool, erro
 
 // ResetKey answers RESETKEY.
 func (s *Resolver) ResetKey(c *command.Call) error {
-	if s.keys == nil {
-		return errNoKeys
-	}
 	if c.AtEnd() {
 		ctx, cancel := s.Storage()
 		defer cancel()
-		return s.keys.RemoveURLKeys(ctx, s.Who.AccountID)
+		return s.store.RemoveURLKeys(ctx, s.Who.AccountID)
 	}
 	c.SP()
 	name := c.Mailbox(s.UTF8())
@@ -245,18 +220,15 @@ func (s *Resolver) ResetKey(c *command.Call) error {
 		return err
 	}
 	c.Code = "URLMECH " + imapurl.Mechanism
-	_, err = s.keys.MakeURLKey(ctx, s.Who.AccountID, box.ID, true)
+	_, err = s.store.MakeURLKey(ctx, s.Who.AccountID, box.ID, true)
 	return err
 }
 
 // TellMechanisms sends URLMECH on SELECT if the user has a URLAUTH key for the mailbox.
 func (s *Resolver) TellMechanisms(mailbox int64) {
-	if s.keys == nil {
-		return
-	}
 	ctx, cancel := s.Storage()
 	defer cancel()
-	key, err := s.keys.URLKey(ctx, s.Who.AccountID, mailbox)
+	key, err := s.store.URLKey(ctx, s.Who.AccountID, mailbox)
 	if err == nil && key != nil {
 		s.Untagged("OK", "URLMECH "+imapurl.Mechanism, "URLs to this mailbox are authorised")
 	}

@@ -1,5 +1,5 @@
 // Package guest names the user who changes a mailbox that another account has shared. The name travels
-// in the context, because the methods that change mailboxes are part of released interfaces.
+// in the context.
 package guest
 
 import "context"

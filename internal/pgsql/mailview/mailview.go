@@ -42,8 +42,7 @@ var OfMessages = []string{"my_email", "email", "me", "mailbox", "message", "reci
 type withoutKey struct{}
 
 // Without returns a context for running SQL that somebody other than the session's user may have
-// written. Such SQL reads no mail. The mark is no parameter, because it passes through the released
-// interface of sessions.
+// written. Such SQL reads no mail.
 func Without(ctx context.Context) context.Context { return context.WithValue(ctx, withoutKey{}, true) }
 
 // In returns v, or nil if ctx comes from [Without]. v may be nil.

@@ -18,6 +18,7 @@ type senders struct {
 	reputations map[identity]storage.Reputation
 	known       map[acquaintance]storage.SenderKnown
 	contacts    map[int64][]storage.KnownSender // those that are more than seen, oldest first
+	generation uint64 // grows with contacts
 }
 
 type acquaintance struct {
@@ -86,6 +87,7 @@ func (s *senders) RememberSenders(_ context.Context, all []storage.KnownSender) 
 		before := s.known[who]
 		if k.How > storage.SenderSeen && before <= storage.SenderSeen {
 			s.contacts[k.Account] = append(s.contacts[k.Account], k)
+			s.generation++
 		}
 		s.known[who] = max(before, k.How)
 	}
@@ -95,6 +97,8 @@ func (s *senders) RememberSenders(_ context.Context, all []storage.KnownSender) 
 func (s *senders) SenderKnownTo(_ context.Context, account int64, address string) (storage.SenderKnown, error) {
 	return s.known[acquaintance{account, address}], nil
 }
+
+func (s *senders) KnownGeneration() uint64 { return s.generation }
 
 func (s *senders) KnownSenders(
 	_ context.Context, account int64, _ storage.SenderKnown, limit int,

@@ -11,7 +11,7 @@ var ErrTermEnded = errors.New("the leader has changed")
 type termKey struct{}
 
 // InTerm returns a context whose writes enter the log only while this node is the leader of term. Term 0
-// lifts that condition. It is no parameter, because it passes through two released interfaces.
+// lifts that condition.
 func InTerm(ctx context.Context, term uint64) context.Context {
 	return context.WithValue(ctx, termKey{}, term)
 }

@@ -64,7 +64,6 @@ func (t *Tally) Digest() uint64 {
 type tallyKey struct{}
 
 // WithTally returns a context with which a session adds the changes of its transaction to t.
-// The tally is no parameter, because it passes through the released interface of sessions.
 func WithTally(ctx context.Context, t *Tally) context.Context {
 	return context.WithValue(ctx, tallyKey{}, t)
 }

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"trivet/internal/mail/filter"
-	"trivet/storage"
-	"trivet/storage/message"
 )
 
 func (q Query) shape() (s string) {
@@ -47,24 +45,4 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%q: %s, then %s", text, q.shape(), again.shape())
 		}
 	})
-}
-
-// The released methods still take a message from the index's answer to a match.
-func TestReleasedMethods(t *testing.T) {
-	q := Parse("subject:muller is:unread", time.UTC)
-	envelope := message.Envelope{Subject: "Müller", Has: message.HasSubject}
-	it := &storage.Item{UID: 2, Envelope: envelope.AppendIMAP(nil)}
-	narrowed := Narrowed{}
-	for key := range q.Index() {
-		narrowed[key] = []uint32{2}
-	}
-	if got := q.Candidates([]uint32{1, 2, 3}, narrowed); len(got) != 1 {
-		t.Errorf("candidates %v", got)
-	}
-	if !q.Glance(it, narrowed) || q.Glance(&storage.Item{UID: 2, Flags: storage.FlagSeen}, narrowed) {
-		t.Error("Glance does not go by the flags")
-	}
-	if matches, err := q.Match(t.Context(), Message{Item: it}); !matches || err != nil {
-		t.Errorf("Match: %v, %v", matches, err)
-	}
 }
