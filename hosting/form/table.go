@@ -20,8 +20,7 @@ type Table struct {
 	Session storage.SQLSession
 	Name    string
 	Columns []string
-	// Outbox says that mail goes through mail_outbox. The column _unsent then gets no index and stays
-	// NULL; it exists for the queries of programs that were written for earlier releases.
+	// Outbox says that mail goes through mail_outbox. The table then needs no column _unsent.
 	Outbox bool
 }
 
@@ -58,9 +57,10 @@ func (t Table) Ensure(ctx context.Context) error {
 		return err
 	}
 	steps, present := []storage.SQLStatement{t.statement(createTable)}, slices.Concat(existing...)
-	names := slices.Concat([]string{"_received"}, t.Columns, []string{"_spam", "_user", "_other", "_unsent"})
+	names := slices.Concat([]string{"_received"}, t.Columns, []string{"_spam", "_user", "_other"})
 	var indexes []storage.SQLStatement
 	if !t.Outbox {
+		names = append(names, "_unsent")
 		indexes = append(indexes, t.statement(createUnsent))
 	}
 	for _, name := range names {

@@ -69,7 +69,7 @@ func TestSiteFormUsesOutbox(t *testing.T) {
 	harness.SiteDeploy(n, siteWithForm)
 	n.Command("", "account", "quota", "admin@"+domain, "--size", "1")
 	harness.NewSiteVisitor(n).Post("/contact", "name=Ann").Is(303)
-	harness.SiteQuery(n, "SELECT count(_unsent) || ' marks' FROM contact", "0 marks")
+	harness.SiteQuery(n, "SELECT count(*) || ' columns' FROM pragma_table_info('contact') WHERE name = '_unsent'", "0 columns")
 	harness.SiteQuery(n, "SELECT text FROM mail_outbox", "name: Ann")
 	n.Wait("queueing for the full mailbox", func() bool { return len(n.Queue().Recipients) == 1 })
 }
@@ -79,7 +79,8 @@ func TestSiteFormSentAgain(t *testing.T) {
 	n := harness.NewSiteNode(t)
 	v := harness.NewSiteVisitor(n)
 	harness.SiteDeploy(n, siteWithForm)
-	harness.SiteQuery(n, "CREATE INDEX _unsent_contact ON contact (_unsent)", "") // as an earlier release made it
+	harness.SiteQuery(n, "ALTER TABLE contact ADD COLUMN _unsent TEXT", "") // as an earlier release made it
+	harness.SiteQuery(n, "CREATE INDEX _unsent_contact ON contact (_unsent)", "")
 	send := func(status int, rows string, mails uint32) {
 		t.Helper()
 		v.Post("/contact", "name=Ann").Is(status)
