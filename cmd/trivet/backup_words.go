@@ -31,25 +31,4 @@ func refuseGuessedCommand(cmd *cobra.Command, args []string) error {
 	return cli.UsageOf(cmd, fmt.Errorf("%q is not a command here; for a new directory of that name, write ./%[1]s", args[0]))
 }
 
-// formerDestinations are the subcommands of 'backup' that earlier releases took for a directory.
-var formerDestinations = []string{"status", "restore-test", "claim"}
 
-// keepDestination lets a command line that has been backing up to such a directory go on doing so. If
-// the directory exists and args fit the plain 'backup DEST', it removes the subcommand of that name
-// from root.
-func keepDestination(c *cli.Invocation, root *cobra.Command, args []string) {
-	cmd, _, err := root.Find(args)
-	if err != nil || !slices.Contains(formerDestinations, cmd.Name()) || cmd.Parent().Name() != "backup" {
-		return
-	}
-
-	released, _, _ := rootCommand(&cli.Invocation{}).Find([]string{"backup"})
-	if released.ParseFlags(args) != nil || released.Flags().NArg() != 2 {
-		return
-	}
-
-	if word := released.Flags().Arg(1); isDirectory(word) { // the name or the alias, as it was called
-		fmt.Fprintf(c.Err, "note: backing up to the directory ./%s; run this elsewhere for the command of that name\n", word)
-		cmd.Parent().RemoveCommand(cmd)
-	}
-}

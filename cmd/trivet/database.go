@@ -60,7 +60,7 @@ func (c databaseCommands) databaseCommand() *cobra.Command {
 func (c databaseCommands) databaseCreateCommand() *cobra.Command {
 	var in manage.NewDatabase
 	var quota config.Size
-	cmd := cli.Command("create NAME", "Create an empty database", 1, 1, nil)
+	cmd := cli.Command("add NAME", "Create an empty database", 1, 1, nil)
 	cmd.Flags().StringVar(&in.Owner, "owner", "",
 		"account that owns it; the first administrator if not given")
 	cmd.Flags().Var(&quota, "quota", "maximum size in bytes; 0: unlimited")
@@ -162,7 +162,7 @@ func databaseNotes(d storage.Database) string {
 }
 
 func (c databaseCommands) databaseDropCommand() *cobra.Command {
-	cmd := cli.Command("drop NAME", "Drop a database; for a week it can be restored", 1, 1, nil)
+	cmd := cli.Command("remove NAME", "Drop a database; for a week it can be restored", 1, 1, nil)
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -12,16 +12,11 @@ import (
 	"trivet/cmd/trivet/cli"
 )
 
-func TestGlossaryNamesWorkBesideReleasedOnes(t *testing.T) {
+func TestAliasesOfCommandsAndFlags(t *testing.T) {
 	for _, c := range []struct{ line, command, flag, value string }{
 		{"automatic-reply set --subject Away", "vacation set", "subject", "Away"},
-		{"account factor list --limit 3", "account 2fa list", "limit", "3"},
-		{"backup drill --off", "backup restore-test", "off", "true"},
+		{"database drop --yes", "database remove", "yes", "true"},
 		{"restore --trial", "restore", "test", "true"},
-		{"spam held list --limit 3", "spam quarantine list", "limit", "3"},
-		{"spam kept list --limit 3", "spam challenged list", "limit", "3"},
-		{"spam signs list --limit 3", "spam heuristics list", "limit", "3"},
-		{"secondary add --everybody", "backup-mx add", "everybody", "true"},
 		{"spam block-list add --label zen", "spam dnsbl add", "label", "zen"},
 		{"doctor --no-block-lists", "doctor", "no-blocklists", "true"},
 		{"export maildir --mailbox Sent --folder Junk", "export maildir", "mailbox", "[Sent,Junk]"},
@@ -43,13 +38,6 @@ func TestGlossaryNamesWorkBesideReleasedOnes(t *testing.T) {
 	}
 }
 
-func TestUsageHasTheNameThatWasCalled(t *testing.T) {
-	for _, command := range []string{"spam held list", "spam quarantine list", "backup drill", "backup restore-test"} {
-		if got := helpOf(t, strings.Fields(command)...); !strings.Contains(got, "Usage:\n  trivet "+command+" ") {
-			t.Errorf("the help of %s has another command line:\n%s", command, got)
-		}
-	}
-}
 
 // rejectedName matches other names for things in docs/glossary.md. It skips those that are part of a
 // flag, a key or an anchor, or that begin a code span.

@@ -76,7 +76,6 @@ var laterFlags = []addedFlags{
 		"calendar remove": "silent",
 		"calendar set":    "invitations=",
 		"database add":    "dialect",
-		"database create": "dialect",
 		"domain list":     "removed",
 		"domain set":      "directory=",
 		"site list":       "removed",

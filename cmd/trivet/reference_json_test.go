@@ -66,9 +66,7 @@ func declarationStacks() map[string][]string {
 	stacks := map[string][]string{}
 	for cmd, stack := range created {
 		name := strings.TrimPrefix(cmd.CommandPath(), "trivet ")
-		if verb, renamed := standardVerbs[name]; renamed {
-			stacks[strings.TrimSuffix(name, cmd.Name())+verb] = stack
-		} else if cmd.Root() == root && !cmd.Hidden && !cmd.Parent().Hidden && !slices.Contains(withoutKeys, name) {
+		if cmd.Root() == root && !cmd.Hidden && !cmd.Parent().Hidden && !slices.Contains(withoutKeys, name) {
 			stacks[name] = stack
 		}
 	}

@@ -104,7 +104,7 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 				return cli.UsageOf(cmd, errors.New("--tier is only for restoring a whole node"))
 			}
 			if *trial {
-				return cli.UsageOf(cmd, errors.New("--test (or --trial) is only for restoring a whole node"))
+				return cli.UsageOf(cmd, errors.New("--test is only for restoring a whole node"))
 			}
 
 			encryption.OpenForScratch(string(c.Dir))

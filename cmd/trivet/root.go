@@ -56,8 +56,11 @@ func run(ctx context.Context, release func(), args []string, s cli.Streams) int 
 
 	c := &cli.Invocation{Streams: s, Release: release}
 	root := rootCommand(c)
-	keepDestination(c, root, args)
-	showUsageAsCalled(root, args)
+	if err := refuseRenamedCommand(root, args); err != nil {
+		fmt.Fprintf(s.Err, "trivet: %v\n", err)
+		return cli.ExitStatus(err)
+	}
+
 	root.SetArgs(joinSwitches(root, args))
 	root.SetIn(s.In)
 	root.SetOut(s.Out)

@@ -6,26 +6,12 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// standardVerbs gives the standard verb for each command that was released with another one.
-var standardVerbs = map[string]string{
-	"account connection end": "remove",
-	"account device revoke":  "remove",
-	"account session end":    "remove",
-	"ban lift":               "remove",
-	"database create":        "add",
-	"database drop":          "remove",
-	"queue drop":             "remove",
-	"sender policy":          "set",
-	"sieve get":              "show",
-	"sieve put":              "set",
-	"spam challenged drop":   "remove",
-	"spam reputation forget": "remove",
-}
 
-// verbAliases lists the commands that also do the job of standard verbs.
+// verbAliases lists the commands that also do the job of other verbs.
 var verbAliases = map[string][]string{
 	"certificate import":  {"add"},
 	"cluster status":      {"list", "show"},
+	"database remove": {"drop"},
 	"domain dkim rotate":  {"add"},
 	"domain provider set": {"add"},
 	"fetch client set":    {"add"},
@@ -40,25 +26,8 @@ var verbAliases = map[string][]string{
 	"vacation set":        {"add"},
 }
 
-// unifyVerbs gives every noun the verbs list, show, add, set and remove for what it can do. Released
-// spellings keep working and keep their help, but are not listed.
+// unifyVerbs gives every noun the verbs list, show, add, set and remove for what it can do.
 func unifyVerbs(root *cobra.Command) {
-	for path, verb := range standardVerbs {
-		released := commandAt(root, path)
-		standard := &cobra.Command{
-			Use:     verb + strings.TrimPrefix(released.Use, released.Name()),
-			Short:   released.Short,
-			Long:    released.Long,
-			Args:    released.Args,
-			PreRunE: released.PreRunE,
-			RunE:    released.RunE,
-		}
-
-		standard.Flags().AddFlagSet(released.Flags())
-		released.Parent().AddCommand(standard)
-		released.Hidden = true
-	}
-
 	for path, verbs := range verbAliases {
 		cmd := commandAt(root, path)
 		cmd.Aliases = append(cmd.Aliases, verbs...)

@@ -47,7 +47,7 @@ func (s Schedule) Command() string {
 // Command returns the command that sets all values of the drills. It has the name that earlier releases know,
 // since it is also a step of a downgrade.
 func (d DrillSchedule) Command() string {
-	words := []string{"trivet backup drill --every", d.Every.String()}
+	words := []string{"trivet backup restore-test --every", d.Every.String()}
 	if d.Identity != "" {
 		words = append(words, "--identity", shellWord(d.Identity))
 	}

@@ -19,6 +19,15 @@ import (
 // trialLevel is a feature level from which every release has `restore --trial`.
 const trialLevel = 16
 
+// testFlag returns the flag with which r makes a test restore. 0.7.0 is the first that knows --test.
+func (r Release) testFlag() string {
+	const levelOf070 = 20
+	if r.Level < levelOf070 {
+		return "--trial"
+	}
+	return "--test"
+}
+
 // planComparison sets u.queries, or says in r why they are not compared. This release has restored the copy.
 func (u *Upgrade) planComparison(ctx context.Context, r *Result) {
 	queries, err := u.listQueries(ctx)
@@ -75,7 +84,7 @@ func (u *Upgrade) compareAnswers(ctx context.Context, r *Result, disk reserve.Di
 	}
 	startOld := func(ctx context.Context) (answers.Node, error) {
 		clear(logins)
-		if err := u.restore(ctx, old.path, &id, "--trial"); err != nil {
+		if err := u.restore(ctx, old.path, &id, old.testFlag()); err != nil {
 			return answers.Node{}, err
 		}
 		return u.serveCopy(ctx, old, logins)

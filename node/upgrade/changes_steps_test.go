@@ -127,7 +127,7 @@ func TestTrialNamesAScheduleThatTheWayBackWouldReset(t *testing.T) {
 func TestTrialNamesDrillsThatTheWayBackWouldEnd(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	drills := backups.DrillSchedule{Every: config.Duration(168 * time.Hour), Identity: "/my key", Work: "/work"}
-	const command = "trivet backup drill --every 168h0m0s --identity '/my key' --work /work"
+	const command = "trivet backup restore-test --every 168h0m0s --identity '/my key' --work /work"
 
 	setJSON(f, "backup.drills", backups.DrillSchedule{}) // turned off
 	wantLines(t, f)

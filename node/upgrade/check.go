@@ -42,7 +42,7 @@ func (u *Upgrade) check(ctx context.Context, r *Result, disk reserve.Disk) (id s
 
 	var restoreFlags, verifyFlags []string
 	if u.queries != nil { // the copy will be served
-		restoreFlags = []string{"--trial"}
+		restoreFlags = []string{r.testFlag()}
 	}
 	if r.Level >= changesLevel {
 		verifyFlags = []string{"--changes"}

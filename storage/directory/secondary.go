@@ -60,7 +60,7 @@ func (s *Store) SecondaryFor(ctx context.Context, domain string) (Secondary, err
 			func(st *sqlite.Stmt) { d.Everybody = st.ColumnBool(0) }, domain)
 		if err == nil && !found {
 			err = engine.Fail("find secondary domain", engine.KindNotFound,
-				"see 'trivet secondary list'")
+				"see 'trivet backup-mx list'")
 		}
 		return err
 	})
@@ -72,7 +72,7 @@ func applySetSecondary(t *engine.Tx, b setSecondary) (any, error) {
 	if b.Remove {
 		n, err := t.DB.Exec("DELETE FROM secondary WHERE domain = ?", b.Domain)
 		if err == nil && n == 0 {
-			err = engine.Fail(op, engine.KindNotFound, "see 'trivet secondary list'")
+			err = engine.Fail(op, engine.KindNotFound, "see 'trivet backup-mx list'")
 		}
 		return nil, err
 	}

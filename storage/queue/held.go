@@ -189,7 +189,7 @@ func boundHeld(t *engine.Tx, id int64, h held.Hold) error {
 		return deleteHeld(t, excess)
 	}
 	if !h.Stored {
-		return engine.Fail("hold mail for "+h.For, engine.KindOverQuota, "see 'trivet spam held list'")
+		return engine.Fail("hold mail for "+h.For, engine.KindOverQuota, "see 'trivet spam quarantine list'")
 	}
 
 	h.Spare = true

@@ -140,7 +140,7 @@ func endHold(t *engine.Tx, id int64, kind EventKind) (heldRow, error) {
 		return heldRow{}, err
 	}
 	if len(rows) == 0 {
-		return heldRow{}, engine.Fail(fmt.Sprint("find the held message ", id), engine.KindNotFound, "see 'trivet spam held list'")
+		return heldRow{}, engine.Fail(fmt.Sprint("find the held message ", id), engine.KindNotFound, "see 'trivet spam quarantine list'")
 	}
 
 	row := rows[0]

@@ -124,7 +124,7 @@ func (u user) checkSharedCalls() {
 // startThree starts three nodes with the postgresql database bank.
 func startThree(t *testing.T, roundTrip time.Duration) *harness.Cluster {
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}, RoundTrip: roundTrip}, "ann")
-	c.Nodes[0].Command("", "database", "create", "bank", "--dialect", "postgresql")
+	c.Nodes[0].Command("", "database", "add", "bank", "--dialect", "postgresql")
 
 	queries(createItem, saveItem)(user{t, c.Nodes[0]})()
 	return c

@@ -219,7 +219,7 @@ func transactionsBesidePostgreSQL(t *testing.T) {
 	useOwnDisk(t)
 	theirs := postgres.StartDurable(t)
 	n := benchTrivet(t, "", 1).leader
-	if _, err := n.Try("", "database", "create", "bank", "--dialect", "postgresql"); err != nil {
+	if _, err := n.Try("", "database", "add", "bank", "--dialect", "postgresql"); err != nil {
 		t.Fatal(err)
 	}
 	ours := bankURL(n)

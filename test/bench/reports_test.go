@@ -29,7 +29,7 @@ var (
 func TestBenchReports(t *testing.T) {
 	need.Long(t, "make benchreports")
 	n := benchTrivet(t, "", 1).leader
-	if _, err := n.Try("", "database", "create", "wholesale", "--dialect", "postgresql"); err != nil {
+	if _, err := n.Try("", "database", "add", "wholesale", "--dialect", "postgresql"); err != nil {
 		t.Fatal(err)
 	}
 	ours := loadWholesale(t, fmt.Sprintf("postgres://admin%%40%s:%s@%s/wholesale?sslmode=disable", domain,

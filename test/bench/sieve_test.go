@@ -36,7 +36,7 @@ const typicalHeader = "Received: from a.example.net by b.example.net; Tue, 1 Dec
 func BenchmarkSieve(b *testing.B) {
 	const batch = 10
 	n := harness.Office{Node: harness.NewNode(b, "ann", "bob")}
-	n.Command(typicalScript(), "sieve", "put", "bob@"+domain, "main", "-")
+	n.Command(typicalScript(), "sieve", "set", "bob@"+domain, "main", "-")
 	n.Command("", "sieve", "activate", "bob@"+domain, "main")
 	body, sent := strings.Repeat("\r\nThe board met on Tuesday, and agreed to meet again in a week's time.", 70), 0
 	cost := func(to string) float64 {

@@ -174,8 +174,8 @@ func TestScheduledDrill(t *testing.T) {
 	n := newBackupNode(t)
 	ahead := n.WithClock()
 	n.Run("backup schedule " + to + " --recipient " + n.Value(n.Run("backup key "+key), "recipient"))
-	n.Refuses("backup drill --every 1h", "--identity")
-	n.Run("backup drill --every 1h --identity " + key + " --work " + work)
+	n.Refuses("backup restore-test --every 1h", "--identity")
+	n.Run("backup restore-test --every 1h --identity " + key + " --work " + work)
 	n.Until("backup status", `"compared":true`)
 	n.Has(n.Visitor("admin@"+domain).Get("/admin/backups"), "Last restore test")
 	if left, _ := os.ReadDir(work); len(left) > 0 {
@@ -184,7 +184,7 @@ func TestScheduledDrill(t *testing.T) {
 	n.Must(os.Rename(key, key+".moved"))
 	ahead("90m")
 	awaitFinding(n, "fail the last restore test failed")
-	n.Run("backup drill --identity " + key + ".moved")
+	n.Run("backup restore-test --identity " + key + ".moved")
 	n.Has(examine(n.Node), "ok ")
 }
 

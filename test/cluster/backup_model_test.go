@@ -55,7 +55,7 @@ func newBackupModel(t *testing.T, seed uint64) *backupModel {
 	t.Cleanup(m.Stop)
 	m.setClock = m.WithClock()
 	m.recipient = m.Value(m.Run("backup key "+m.key), "recipient")
-	m.Run("database create shop")
+	m.Run("database add shop")
 	inDatabase(m.Office, "shop", "CREATE TABLE t (b BLOB)")
 	harness.SendAll(t, m.At("smtp"), 4, harness.MailsTo("ann", 200, 500))
 	m.RunAgainst(m.s3, "storage tier s3://shelf/old --after 0s")
@@ -197,7 +197,7 @@ func (m *backupModel) restores(want recordedState) {
 		at = fmt.Sprint(base["id"])
 	}
 
-	drilled := m.state(dir, fmt.Sprintf("backup drill %s --at %s", source, at))
+	drilled := m.state(dir, fmt.Sprintf("backup restore-test %s --at %s", source, at))
 	if got.Messages != want.Messages || got.Octets != want.Octets || !isLater && drilled.Checksum != want.Checksum {
 		m.T.Errorf("restored %d messages and the checksum %s, want %d and %s", got.Messages, drilled.Checksum, want.Messages, want.Checksum)
 	}

@@ -12,7 +12,7 @@ func TestPausedSchedulesKeepTheirValues(t *testing.T) {
 	t.Parallel()
 	n, shelf, work := harness.Office{Node: harness.NewNode(t)}, t.TempDir(), t.TempDir()
 	schedule := "backup schedule " + shelf + " --every 12h0m0s --days 90 --weeks 0 --months 84 --rate 5242880 --verify-days 10"
-	drills := "backup drill --every 168h0m0s --work " + work
+	drills := "backup restore-test --every 168h0m0s --work " + work
 	n.Run(schedule)
 	n.Run(drills)
 

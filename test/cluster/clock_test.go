@@ -14,7 +14,7 @@ func leaveExpiringData(n harness.Office) {
 	n.Run("archive retain a.example 365")
 	n.Mail(harness.Stranger, "evidence", "ann@a.example")
 	n.Run("account remove bob@b.example")
-	n.Run("database create ledger")
+	n.Run("database add ledger")
 	n.Run("database drop ledger --yes")
 	n.Run("site add shop --host shop.example")
 	n.Run("site remove shop")
@@ -40,7 +40,7 @@ func awaitHousekeeping(n harness.Office) {
 	n.T.Helper()
 	for range 2 {
 		n.Run("account add marker@" + domain + " --password-stdin")
-		n.Run("database create marker --owner marker@" + domain)
+		n.Run("database add marker --owner marker@" + domain)
 		n.Run("database drop marker --yes")
 		n.Run("account erase marker@" + domain)
 		n.Wait("housekeeping", func() bool { return !strings.Contains(n.Run("database list --dropped"), "marker") })

@@ -84,7 +84,7 @@ func TestBackupsOfEncryptedNode(t *testing.T) {
 	n.Has(doctor(n), "backups that are not encrypted: "+plain, "!make no backups")
 
 	n.Must(os.Remove(n.KeyFile))
-	n.Run("backup drill " + sealed + " --identity " + identity)
+	n.Run("backup restore-test " + sealed + " --identity " + identity)
 	n.Run("restore " + sealed + " --identity " + identity + " --database shop --as again")
 	n.Run("restore "+sealed+" --identity "+identity+" --account ann@"+domain, "Restored")
 	n.Has(string(n.Command("", "sql", "-d", "again", "-c", "SELECT v FROM t")), "the-row")

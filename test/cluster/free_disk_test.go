@@ -28,7 +28,7 @@ func addRows(n harness.Office, table string, megabytes int) error {
 
 // makeShop creates a database with a table that stays, and a log.
 func makeShop(n harness.Office, dialect string, stays int) {
-	n.Run("database create shop --dialect " + dialect)
+	n.Run("database add shop --dialect " + dialect)
 	if dialect == "postgresql" {
 		n.Must(runSQL(n, "CREATE EXTENSION pgcrypto"))
 	}
@@ -199,11 +199,11 @@ func TestCompactionNamesTheBytesThatANodeLacks(t *testing.T) {
 func TestErasingADatabase(t *testing.T) {
 	t.Parallel()
 	n := harness.Office{Node: harness.NewNode(t, "ann")}
-	n.Run("database create shop --owner " + harness.DAVAnn)
+	n.Run("database add shop --owner " + harness.DAVAnn)
 	n.Must(runSQL(n, "CREATE TABLE log (line text); SELECT * FROM log")) // leaves idle connections
 	n.Refuses("database erase shop --yes", "only a removed database")
 	n.Run("database drop shop --yes")
-	n.Run("database create shop")
+	n.Run("database add shop")
 
 	n.Run("archive hold " + harness.DAVAnn + " lawsuit")
 	n.Refuses("database erase shop --yes", "legal hold")

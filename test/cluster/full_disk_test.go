@@ -58,7 +58,7 @@ func TestDeletingOnAFullDisk(t *testing.T) {
 	for _, a := range []string{"ann", "bob"} {
 		n.Command(password, "account", "add", a+"@"+domain, "--password-stdin")
 	}
-	n.Command("", "database", "create", "shop")
+	n.Command("", "database", "add", "shop")
 	n.Command("", "sql", "--database", "shop", "--command", `CREATE TABLE t (a); CREATE TABLE u (a); INSERT INTO u VALUES (1);
 		INSERT INTO t WITH RECURSIVE c (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c WHERE x < 9000) SELECT randomblob(100) FROM c`)
 	harness.SendAll(t, n.At("smtp"), 4, append(harness.MailsTo("ann", 60, 1_000_000), harness.MailsTo("bob", 5, 100_000)...))
@@ -85,7 +85,7 @@ func TestDeletingOnAFullDisk(t *testing.T) {
 		t.Errorf("INSERT: %s", out)
 	}
 	n.Command("", "sql", "--database", "shop", "--command", "DELETE FROM t WHERE rowid > 1000; DROP TABLE t", "--command", "VACUUM")
-	n.Command("", "queue", "drop", "--all")
+	n.Command("", "queue", "remove", "--all")
 	n.Command("", "account", "remove", "bob@"+domain)
 	n.Command("", "database", "drop", "shop", "--yes")
 

@@ -56,7 +56,7 @@ func TestLock(t *testing.T) {
 	for _, line := range []string{
 		"forward add $address thief@other.example --keep", "alias add sales@" + domain + " $address",
 		"calendar add $address Work", "calendar share $address Work admin@" + domain + " read",
-		"database create own --owner $address", "database grant own admin@" + domain + " read",
+		"database add own --owner $address", "database grant own admin@" + domain + " read",
 		"route set other.example 127.0.0.1:" + harness.Port(freeport.Addr(t)),
 	} {
 		v.run(line)

@@ -23,7 +23,7 @@ const (
 func (g *guest) runLoads() {
 	g.run("echo '" + password + "' | trivet account add " + guestReader + " --password-stdin; trivet listen sql :5432")
 	for _, name := range smallDatabases {
-		g.run("trivet database create " + name + " --dialect postgresql --owner " + guestReader)
+		g.run("trivet database add " + name + " --dialect postgresql --owner " + guestReader)
 	}
 	before := g.run(mainProcess)
 

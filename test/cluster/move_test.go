@@ -88,7 +88,7 @@ func TestReplaceAndRemoveByTheManual(t *testing.T) {
 
 	backups := t.TempDir()
 	mx2.Run("backup schedule " + backups)
-	mx2.Run("backup drill --every 24h")
+	mx2.Run("backup restore-test --every 24h")
 	c.HandOver(mx1.Node)
 	mx2.Kill()
 	mx4.Flags = []string{"--proxy-protocol", "192.0.2.10"}
@@ -134,7 +134,7 @@ func newShop(t *testing.T, n *harness.Node) *shop {
 	s.Run("route set * " + freeport.Addr(t) + " --tls none")
 	for _, name := range []string{"ann", "eve"} {
 		address := name + "@" + domain
-		s.Run("database create " + name + " --dialect postgresql --owner " + address)
+		s.Run("database add " + name + " --dialect postgresql --owner " + address)
 		s.Run("database outbox " + name + " --send-from " + address)
 		s.Run("webhook add ann@" + domain + " " + name + " " + receiver.URL + " --event mail.received")
 		s.Mail(address, "queued", name+"@far.example")

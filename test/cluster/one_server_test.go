@@ -194,7 +194,7 @@ func TestMembersMoveAndAreLost(t *testing.T) {
 	first.Run("cluster name post.test.example")
 	first.Until("status", "mail.test.example is ignored")
 	first.Run("backup schedule " + t.TempDir())
-	c.nodes[2].Run("backup drill --every 24h")
+	c.nodes[2].Run("backup restore-test --every 24h")
 
 	first.Run("alert set --every 1s")
 	c.nodes[2].Stop()

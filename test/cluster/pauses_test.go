@@ -65,7 +65,7 @@ func startCheapMachines(t *testing.T) *harness.Cluster {
 	}
 
 	c.Nodes[0].Command(password, "account", "add", "ann@"+domain, "--password-stdin")
-	c.Nodes[0].Command("", "database", "create", "shop", "--dialect", "postgresql")
+	c.Nodes[0].Command("", "database", "add", "shop", "--dialect", "postgresql")
 	c.Nodes[0].Command("", "sql", "-d", "shop", "-c", "CREATE TABLE sale (id bigserial PRIMARY KEY, item text)")
 	c.Settle()
 	return c

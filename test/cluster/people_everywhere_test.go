@@ -116,7 +116,7 @@ func TestPeopleHoldKeepsSites(t *testing.T) {
 	n := newEntangledNode(t)
 	n.Run("archive hold " + peopleZelda + " case")
 	n.Run("archive search a.example", "diagnosis-mail")
-	n.Run("database create other --owner " + peopleBob)
+	n.Run("database add other --owner " + peopleBob)
 	n.Run("database drop other --yes")
 	n.Run("database drop site_home_production --yes")
 	n.Refuses("site remove home", "legal hold")

@@ -19,7 +19,7 @@ func TestPeopleRename(t *testing.T) {
 	for _, line := range []string{"alias add info@b.example ann@a.example",
 		"group add team@a.example ann@a.example --owner ann@a.example",
 		"forward add bob@b.example ann@a.example --keep",
-		"database create shop --owner ann@a.example",
+		"database add shop --owner ann@a.example",
 		"domain set b.example --catch-all ann@a.example", "spam policy ann@a.example --junk 0.95",
 		"domain administrator a.example ann@a.example",
 		"imap withhold NOTIFY --account ann@a.example",

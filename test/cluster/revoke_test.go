@@ -55,7 +55,7 @@ var revocations = []revocation{
 		ends: everyConnection},
 	{name: "lock", revoke: runs("account lock $address"), ends: everyConnection},
 	{name: "remove", revoke: runs("account remove $address"), ends: everyConnection},
-	{name: "end all connections", revoke: runs("account connection end $address all"),
+	{name: "end all connections", revoke: runs("account connection remove $address all"),
 		ends: everyConnection},
 	{name: "rename and release the address", ends: everyConnection,
 		revoke: runs("account rename $address new-$address", "alias remove $address")},
@@ -69,11 +69,11 @@ var revocations = []revocation{
 	{name: "remove the token", revoke: runs("database token remove $address script"),
 		ends: openedBy(byToken)},
 	{name: "remove the OAuth client", revoke: runs("sso client remove $name"), ends: openedBy(byOAuth)},
-	{name: "revoke the OAuth device", revoke: runs("account device revoke $address all"),
+	{name: "revoke the OAuth device", revoke: runs("account device remove $address all"),
 		ends: openedBy(byOAuthDevice)},
 	{name: "remove the device", revoke: func(v *victim) { v.run("device remove " + v.device) },
 		ends: openedBy(byDevice)},
-	{name: "end the session", revoke: runs("account session end $address"),
+	{name: "end the session", revoke: runs("account session remove $address"),
 		ends: openedBy(bySession, byOAuth)},
 	{name: "add a second factor", revoke: func(v *victim) { v.addSecondFactor(v.newBrowser()) },
 		ends: passwordOrSession},
@@ -237,7 +237,7 @@ func TestConnectionsAreListedAndEnded(t *testing.T) {
 	if strings.Contains(page, id) || !strings.Contains(page, all[0].ID) || near.isClosed() {
 		t.Errorf("after one was closed:\n%s", page)
 	}
-	harness.SiteRefused(c.Nodes[0], "it is not open", "account", "connection", "end", ann.address, id)
+	harness.SiteRefused(c.Nodes[0], "it is not open", "account", "connection", "remove", ann.address, id)
 
 	admin, account := c.Nodes[0].Caller(t).Enter("admin", password), "/admin/accounts/"+ann.address
 	if _, page, _ := admin.Ask(account); !strings.Contains(page, all[0].ID) {

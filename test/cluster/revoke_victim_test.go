@@ -58,7 +58,7 @@ func (c *revocationCluster) newVictim(t *testing.T, name string) *victim {
 	}
 	for _, line := range []string{
 		"device add " + v.device + " $address",
-		"database create $name", "database feed $name on", "database grant $name $address write",
+		"database add $name", "database feed $name on", "database grant $name $address write",
 		"group add $name-team@" + domain + " $address admin@" + domain,
 		"site add $name --host " + v.site() + " --rules " + v.siteRules(),
 		"site configure $name --on staging --host staging." + v.site(),

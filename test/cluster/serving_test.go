@@ -29,7 +29,7 @@ func TestANodeThatCannotWriteSaysSo(t *testing.T) {
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"},
 		Flags: []string{"--shutdown-timeout=4m"}}) // drains for a minute
 	c.CreateDatabase("mixed")
-	c.Nodes[0].Command("", "database", "create", "exact", "--dialect", "postgresql")
+	c.Nodes[0].Command("", "database", "add", "exact", "--dialect", "postgresql")
 	c.Settle()
 	expect := func(n *harness.Node, attrs, want string) {
 		t.Helper()

@@ -298,7 +298,7 @@ func TestOverloadAndDrillsStopNoNode(t *testing.T) {
 	harness.Office{Node: c.peer}.Until("backup schedule", `"restorable":{"from"`)
 
 	for _, n := range c.Nodes {
-		n.Command("", "backup", "drill")
+		n.Command("", "backup", "restore-test")
 
 		var cures []func()
 		for _, starved := range c.Nodes {

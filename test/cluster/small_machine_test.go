@@ -37,7 +37,7 @@ func newSmallNode(t *testing.T, mebibytes int, databases ...string) *smallNode {
 	t.Cleanup(n.Stop)
 
 	for _, name := range databases {
-		n.Command("", "database", "create", name, "--dialect", "postgresql")
+		n.Command("", "database", "add", name, "--dialect", "postgresql")
 	}
 
 	n.smallLoads = smallLoads{t: t, connect: n.ConnectWhenThere, reader: n.Caller(t).Enter("admin", password)}

@@ -84,7 +84,7 @@ func useEveryFeature(t *testing.T, n harness.Office, s3 *s3test.Server) outside 
 		"fetch add boss@b.example imap://" + at["fetch"] + " --user " + peopleBob + " --password-stdin",
 		"certificate acme --agree --name mail.a.example --directory https://" + at["acme"],
 		"calendar subscribe " + peopleBob + " Holidays " + feed.URL,
-		"database create shop --owner " + peopleBob,
+		"database add shop --owner " + peopleBob,
 		"database outbox shop --send-from " + peopleBob,
 		"schedule set " + peopleBob + " shop Stock --sql VALUES(1) --cron @hourly",
 		"proxy on",
@@ -191,7 +191,7 @@ func TestTrialContactsNobody(t *testing.T) {
 		server.ServeHTTP(w, r)
 	})
 	n := beside(t)
-	n.RunAgainst(s3, "restore s3://shelf/backups --trial --tier keep")
+	n.RunAgainst(s3, "restore s3://shelf/backups --test --tier keep")
 	// The command has tried to keep its backup from being pruned.
 	writes.Store(0)
 	n.Env = []string{"TRIVET_CLOCK_FILE=" + harness.SiteFiles{"clock": "26h"}.Folder(t) + "/clock"} // all jobs are due
@@ -224,9 +224,9 @@ func TestTrialLetsNothingExpire(t *testing.T) {
 	leaveExpiringData(original)
 	original.BackUp(shelf)
 	n := beside(t)
-	n.Refuses("restore "+shelf+" --trial --database ledger", "whole node")
-	n.Refuses("restore "+shelf+" --trial --tier "+t.TempDir(), "writes to no tier")
-	n.Run("restore "+shelf+" --trial", `"trial":true`)
+	n.Refuses("restore "+shelf+" --test --database ledger", "whole node")
+	n.Refuses("restore "+shelf+" --test --tier "+t.TempDir(), "writes to no tier")
+	n.Run("restore "+shelf+" --test", `"trial":true`)
 	n.Start()
 	n.Later(17520 * time.Hour)
 	checkExpiringData(n, "")

@@ -58,7 +58,7 @@ func TestReadersDecideForTheirAddress(t *testing.T) {
 	f.offer(250, "sam@far.example", spamLetter("sam@far.example", "virus", "X-Clamd: bad\r\n", "Hello."), "project")
 	f.moveAll("bob", "Junk", "INBOX")
 	f.wantSent("project@far.example", "Subject: virus", 0)
-	f.run("spam held list virus", `"virus":true`)
+	f.run("spam quarantine list virus", `"virus":true`)
 	f.Verify()
 }
 

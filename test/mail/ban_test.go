@@ -173,7 +173,7 @@ func TestBans(t *testing.T) {
 	c.Nodes[1].Wait("told of the login", func() bool {
 		out, err := c.Nodes[1].Try("", "ban", "add", p.address(owner)) // refused once it knows
 		if err == nil {
-			c.Nodes[1].Command("", "ban", "lift", p.address(owner))
+			c.Nodes[1].Command("", "ban", "remove", p.address(owner))
 		}
 		return err != nil && strings.Contains(fmt.Sprint(string(out), err), "logged in")
 	})
@@ -219,7 +219,7 @@ func TestBans(t *testing.T) {
 		}
 		v.leave()
 	}
-	c.Nodes[1].Command("", "ban", "lift", p.address(guesser))
+	c.Nodes[1].Command("", "ban", "remove", p.address(guesser))
 	for _, n := range c.Nodes {
 		n.Wait("told that it is lifted", func() bool { return !hasBanned(n, p.address(guesser)) })
 	}

@@ -95,7 +95,7 @@ func TestBouncesOfForwards(t *testing.T) {
 		if err := n.Inbound("", rewritten, harness.PlainMessage(bea, rewritten, "late")); err == nil {
 			t.Errorf("%s is accepted after a month", rewritten)
 		}
-		n.Command("", "queue", "drop", "--state", "held")
+		n.Command("", "queue", "remove", "--state", "held")
 		sendsTo(n, stranger, "Undelivered: held")
 	})
 	n.Step("long 8-bit header", func(t *testing.T) {

@@ -145,7 +145,7 @@ func TestAnsweredMailPassesScriptsRepliesAndTables(t *testing.T) {
 	o.challenges(omar, "first", "", "sales@")
 	link := o.challenges(omar, "second", "", "ann@")
 	o.challenges("eve@cafe.example", "unanswered", "", "ann@")
-	harness.WantAll(t, string(o.Plain("spam", "kept", "list")), "unanswered")
+	harness.WantAll(t, string(o.Plain("spam", "challenged", "list")), "unanswered")
 	o.Wait("the trace of the challenge", func() bool { return strings.Contains(o.trace("second"), "Unconfirmed") })
 
 	o.MustAnswer(link)
@@ -378,7 +378,7 @@ func TestBrowserReleasesChallengedMail(t *testing.T) {
 	o.run("spam challenge bob@ refuse")
 	o.challenges(omar, "private", "", "bob@")
 	var bobs []struct{ ID json.Number }
-	if err := json.Unmarshal([]byte(o.run("spam kept list")), &bobs); err != nil {
+	if err := json.Unmarshal([]byte(o.run("spam challenged list")), &bobs); err != nil {
 		t.Fatal(err)
 	}
 	o.challenges("orders@shop.example", "Your-order-4711", "", "ann@")

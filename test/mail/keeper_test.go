@@ -120,7 +120,7 @@ func TestHeldJunkAfterADeparture(t *testing.T) {
 	o.Command("", "forward", "add", "ann@"+domain, "private@far.example")
 	o.junk("order", "Hello.", "ann")
 	o.Command("", "account", "offboard", "ann@"+domain, "bob@"+domain)
-	o.Command("", "spam", "held", "release", heldMail(o.Node)[0].ID.String())
+	o.Command("", "spam", "quarantine", "release", heldMail(o.Node)[0].ID.String())
 	o.awaitFolder("bob", "order", "INBOX")
 	if n := o.sentOn("private@far.example", "Subject: order"); n > 0 {
 		t.Errorf("the leaver's private address has %d copies, want none", n)

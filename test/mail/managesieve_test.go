@@ -139,7 +139,7 @@ func TestRoundcubeFilters(t *testing.T) {
 	n.Has(r.ask(filters+"-vacation&_remote=1", "vacation_status=on&vacation_subject=Away&vacation_reason=Back%0D%0Asoon&"+
 		"vacation_datefrom=2030-01-01&vacation_dateto=2030-01-09&vacation_interval=3&vacation_action=keep"),
 		"saved successfully")
-	n.Has(string(n.Plain("sieve", "get", "ann@"+domain, "roundcube")), "# rule:[Grüße]\r\n", "currentdate", "Away")
+	n.Has(string(n.Plain("sieve", "show", "ann@"+domain, "roundcube")), "# rule:[Grüße]\r\n", "currentdate", "Away")
 
 	n.Has(r.ask(filters+"-saveraw&_framed=1", "_set=roundcube&rawsetcontent=keep%3B%0Anonsense%3B"),
 		`"sieve_errors":[{"line":"2"`)

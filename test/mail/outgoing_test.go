@@ -44,7 +44,7 @@ func TestAdministratorsDay(t *testing.T) {
 	})
 	n.Step("lists", func(t *testing.T) {
 		for _, command := range []string{"trace nobody@far.example", "trace none", "ban list",
-			"forward list", "group list", "route list", "certificate list", "spam kept list"} {
+			"forward list", "group list", "route list", "certificate list", "spam challenged list"} {
 			if out := n.Command("", strings.Fields(command)...); strings.Contains(string(out),
 				"null") {
 				t.Errorf("%s: %s", command, out)
@@ -297,7 +297,7 @@ func secondaryMX(t *testing.T, w *harness.World, n *harness.Node, far *harness.S
 	if err := send("ann@friend.example"); err == nil {
 		t.Fatal("mail for a domain is taken that nobody named")
 	}
-	n.Command("", "secondary", "add", "friend.example")
+	n.Command("", "backup-mx", "add", "friend.example")
 	if err := send("ann@friend.example"); err != nil {
 		t.Errorf("a recipient that the first MX has: %v", err)
 	}

@@ -214,10 +214,10 @@ func challenge(t *testing.T, size int) {
 	path := found[1]
 	c.Settle()
 	var held []struct{ ID json.Number }
-	if err := json.Unmarshal(at(0).Command("", "spam", "kept", "list"), &held); err != nil || len(held) != 1 {
+	if err := json.Unmarshal(at(0).Command("", "spam", "challenged", "list"), &held); err != nil || len(held) != 1 {
 		t.Fatalf("the held messages are %v, %v", held, err)
 	}
-	if shown := at(1).Command("", "spam", "kept", "show", held[0].ID.String()); !strings.Contains(string(shown), path) {
+	if shown := at(1).Command("", "spam", "challenged", "show", held[0].ID.String()); !strings.Contains(string(shown), path) {
 		t.Errorf("the held message lacks its link: %s", shown)
 	}
 	if out := swaks(at(1), "bea@here.example", hello); !strings.Contains(out, path) {

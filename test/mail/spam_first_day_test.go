@@ -120,13 +120,13 @@ func TestFirstDay(t *testing.T) {
 	n := firstDayNode(t, kinds)
 	firstDay(t, n, kinds, 60)
 	for _, change := range []string{"add", "remove"} {
-		n.Command("", "spam", "signs", change, "brands", "Town Bank: town.example")
+		n.Command("", "spam", "heuristics", change, "brands", "Town Bank: town.example")
 		out := string(n.Command("From: Town Bank <a@b.example>\r\n\r\n", "spam", "check", "-"))
 		if strings.Contains(out, "says it is from Town Bank") != (change == "add") {
 			t.Errorf("after %s: %s", change, out)
 		}
 	}
-	if _, err := n.Try("", "spam", "signs", "add", "brand", "x"); err == nil {
+	if _, err := n.Try("", "spam", "heuristics", "add", "brand", "x"); err == nil {
 		t.Error("an entry for an unknown list is taken")
 	}
 }

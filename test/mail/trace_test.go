@@ -127,7 +127,7 @@ func (c traceCluster) outgoing() {
 		"keeps trying", "Later")
 	c.Run("queue hold --to busy@far.example")
 	c.says("ann", "busy@far.example", "Held in the queue for busy@far.example.")
-	c.Run("queue drop --to busy@far.example --silent")
+	c.Run("queue remove --to busy@far.example --silent")
 	c.says("ann", "busy@far.example", "cancelled the delivery to busy@far.example.")
 }
 

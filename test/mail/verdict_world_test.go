@@ -349,7 +349,7 @@ type heldCopy struct {
 
 // heldMail returns the held copies, or none if the node cannot list them.
 func heldMail(n *harness.Node) (all []heldCopy) {
-	out, _ := n.Try("", "spam", "held", "list", "--limit", "1000")
+	out, _ := n.Try("", "spam", "quarantine", "list", "--limit", "1000")
 	json.Unmarshal(out, &all)
 	return all
 }
@@ -357,7 +357,7 @@ func heldMail(n *harness.Node) (all []heldCopy) {
 // releaseAll releases the held junk, and tries that with one virus.
 func (w *verdictWorld) releaseAll() {
 	all := heldMail(w.Node)
-	release := []string{"spam", "held", "release"}
+	release := []string{"spam", "quarantine", "release"}
 
 	virus := all[slices.IndexFunc(all, func(h heldCopy) bool { return h.Virus })]
 	if out, err := w.Try("", append(release, virus.ID.String())...); err == nil {

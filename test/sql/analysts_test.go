@@ -45,7 +45,7 @@ func newAnalysis(t *testing.T) analysis {
 	a := analysis{t, harness.StartCluster(t, 1, harness.ClusterOptions{More: []string{"sql"}}, "ann").Nodes[0],
 		postgres.StartFrom(t, filepath.Dir(condaProgram(t, "postgresql18", "initdb")))}
 
-	a.node.Command("", "database", "create", "shop", "--dialect", "postgresql", "--owner", "ann@"+domain)
+	a.node.Command("", "database", "add", "shop", "--dialect", "postgresql", "--owner", "ann@"+domain)
 	a.node.Command(bills, "sql", "-d", "shop")
 	a.node.RawIMAP("ann").Append(`INBOX "05-Jan-2026 10:30:00 +0000"`, "From: pat@far.test\nSubject: Offer\n\nHello\n")
 

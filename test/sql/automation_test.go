@@ -68,7 +68,7 @@ func TestAutomationOnThreeNodes(t *testing.T) {
 	c, ann := harness.StartCluster(t, 3, harness.ClusterOptions{Flags: harness.AllowLoopback, More: []string{"sql"}}, "ann", "bob"), "ann@"+domain
 	leader := c.Leader()
 	n := c.Nodes[(slices.Index(c.Nodes, leader)+1)%3]
-	n.Command("", "database", "create", "shop", "--owner", ann, "--dialect", "postgresql")
+	n.Command("", "database", "add", "shop", "--owner", ann, "--dialect", "postgresql")
 	asAnn := func(sql string) {
 		n.Command(password, "sql", "-d", "shop", "--connect", n.At("sql"), "--user", ann, "--password-stdin", "--insecure", "-c", sql)
 	}
@@ -131,7 +131,7 @@ func TestScheduledQueryIsMailed(t *testing.T) {
 	t.Parallel()
 	n, ann := harness.NewNode(t, "ann", "bob"), "ann@"+domain
 	ahead := n.WithClock()
-	n.Command("", "database", "create", "shop", "--owner", ann, "--dialect", "postgresql")
+	n.Command("", "database", "add", "shop", "--owner", ann, "--dialect", "postgresql")
 	n.Command("", "sql", "-d", "shop", "-c", "CREATE TABLE item (price numeric)")
 	for name, query := range map[string]string{"Broken": "SELECT * FROM item",
 		"Zone": "SELECT current_setting('TimeZone') AS zone, address FROM mail.account"} {
@@ -155,7 +155,7 @@ func TestImportReadsNoMail(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, dialect := range []string{"sqlite", "postgresql"} {
-		n.Command("", "database", "create", dialect, "--owner", "ann@"+domain, "--dialect", dialect)
+		n.Command("", "database", "add", dialect, "--owner", "ann@"+domain, "--dialect", dialect)
 		if _, err := n.Try("", "database", "import", dialect, file); !strings.Contains(fmt.Sprint(err), "mail") {
 			t.Errorf("%s: %v", dialect, err)
 		}
@@ -168,7 +168,7 @@ func TestBrowserAutomation(t *testing.T) {
 	receiver := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(receiver.Close)
 	script, n, admin := browser.Checker(t), harness.FetchingNode(t), "admin@"+domain
-	n.Command("", "database", "create", "shop", "--owner", admin, "--dialect", "postgresql")
+	n.Command("", "database", "add", "shop", "--owner", admin, "--dialect", "postgresql")
 	n.Caller(t).Enter("admin", password).Ask("/sql/shop/saved", "name", "People", "sql", "SELECT address FROM mail.account")
 	b := browser.New(t, n)
 	b.Open("/login")
@@ -210,7 +210,7 @@ func TestMailViewsOverHTTPButNotInApplications(t *testing.T) {
 	n.Command(password, "account", "add", ann, "--password-stdin")
 	v := harness.NewSiteVisitor(n)
 	for _, dialect := range []string{"sqlite", "postgresql"} {
-		n.Command("", "database", "create", dialect, "--owner", ann, "--dialect", dialect)
+		n.Command("", "database", "add", dialect, "--owner", ann, "--dialect", dialect)
 		v.Post(harness.SiteWebmail+"/db/query?db="+dialect, `["`+query+`"]`, harness.SiteBasic("ann", password),
 			"Content-Type: application/json").Is(200, ann).Lacks("admin@")
 	}

@@ -114,7 +114,7 @@ func TestSQLLeavesTheDiskToMail(t *testing.T) {
 	}, "ann", "bob").Nodes[0]
 
 	for name, dialect := range map[string]string{"ann": "postgresql", "bob": "postgresql", "ann-blobs": "sqlite"} {
-		n.Command("", "database", "create", name, "--dialect", dialect, "--owner", name[:3]+"@"+harness.Domain)
+		n.Command("", "database", "add", name, "--dialect", dialect, "--owner", name[:3]+"@"+harness.Domain)
 	}
 	sessionOf(t, n, "ann", "ann").value(createWide)
 	sessionOf(t, n, "bob", "bob").value(createWide)

@@ -45,7 +45,7 @@ func TestSQLDrivers(t *testing.T) {
 	}
 	c := harness.StartCluster(t, 1, harness.ClusterOptions{More: []string{"sql"}})
 	c.CreateDatabase("shop")
-	c.Nodes[0].Command("", "database", "create", "exact", "--dialect", "postgresql")
+	c.Nodes[0].Command("", "database", "add", "exact", "--dialect", "postgresql")
 	host, port, err := net.SplitHostPort(c.Nodes[0].Listen["sql"])
 	if err != nil {
 		t.Fatal(err)

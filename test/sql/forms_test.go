@@ -116,7 +116,7 @@ func (c *formsTest) begin(t *testing.T, dialect string, chosen []form) *replay {
 		leader := c.cluster.Leader()
 		r.node = c.cluster.Nodes[slices.IndexFunc(c.cluster.Nodes, func(n *harness.Node) bool { return n != leader })]
 	}
-	r.node.Command("", "database", "create", r.database, "--dialect", dialect)
+	r.node.Command("", "database", "add", r.database, "--dialect", dialect)
 
 	config := pgsql.Must(r.node.ConfigSQL(r.database))
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {

@@ -60,7 +60,7 @@ func TestMailReachesItsRecipients(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.Command("", "sieve", "import", "ida@"+domain, dir)
-		s.Has(string(s.Plain("sieve", "get", "ida@"+domain, "dovecot.orig")), "für Ida")
+		s.Has(string(s.Plain("sieve", "show", "ida@"+domain, "dovecot.orig")), "für Ida")
 		shop := d
 		shop.Address = "help+shop@" + domain
 		write(shop.Address, "Our sale begins", "filed")

@@ -242,7 +242,7 @@ func TestLargeTransactionFillsTheDisk(t *testing.T) {
 	n := harness.SetUp(t, filepath.Join(disk, "data"))
 	n.Start()
 	t.Cleanup(n.Stop)
-	n.Command("", "database", "create", "big", "--dialect", "sqlite")
+	n.Command("", "database", "add", "big", "--dialect", "sqlite")
 	n.Command("", "sql", "-d", "big", "-c", "CREATE TABLE t (b)")
 	insert := func(megabytes int) string {
 		return n.Outcome("sql", "-d", "big", "-c", fmt.Sprintf(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL

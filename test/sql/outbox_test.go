@@ -145,7 +145,7 @@ func outboxCopiesStaySilent(d harness.MailDB) {
 	}
 	for format, dialect := range map[string]string{"sqlite": dialect, "sql": "postgresql"} {
 		name := "from" + format
-		d.Command("", "database", "create", name, "--dialect", dialect)
+		d.Command("", "database", "add", name, "--dialect", dialect)
 		d.Command("", "database", "import", name, filepath.Join(dir, "a."+format))
 		c := d.Connect(name)
 		c.Run("UPDATE mail_outbox SET send_at = NULL")
@@ -265,7 +265,7 @@ func outboxRights(d harness.MailDB) {
 	alias.Receive("ann@far.example", "invoice", "\nx")
 	d.Yields("SELECT subject FROM mail_inbox", "invoice")
 
-	d.Command("", "database", "create", "shared")
+	d.Command("", "database", "add", "shared")
 	d.Command("", "database", "grant", "shared", d.Address, "own")
 	owner.Showing(200, d.Address, "/sql/shared/mail", "do", "inbox", "addresses", d.Address)
 	d.Command("", "database", "grant", "shared", d.Address, "write")

@@ -13,7 +13,7 @@ import (
 func TestDatabaseComesBackFromABackup(t *testing.T) {
 	t.Parallel()
 	n, backups := harness.NewNode(t), t.TempDir()
-	n.Command("", "database", "create", "shop")
+	n.Command("", "database", "add", "shop")
 	n.Command("", "sql", "-d", "shop", "-c", `CREATE VIRTUAL TABLE v USING vec0(e float[2]);
 		INSERT INTO v (rowid, e) VALUES (11, '[0,0]'), (77, '[5,5]')`)
 	n.BackUp(backups)
@@ -43,7 +43,7 @@ func TestDatabaseComesBackFromABackup(t *testing.T) {
 func TestRestoreKeepsRowsThatFailTheirConstraints(t *testing.T) {
 	t.Parallel()
 	n, backups := harness.NewNode(t), t.TempDir()
-	n.Command("", "database", "create", "shop", "--dialect", "postgresql")
+	n.Command("", "database", "add", "shop", "--dialect", "postgresql")
 	n.Command("", "sql", "-d", "shop", "-c", `CREATE TABLE kind (id int PRIMARY KEY);
 		CREATE TABLE t (n int, kind int, starts timestamptz CHECK (starts >= now()), author text CHECK (author = current_user));
 		INSERT INTO t VALUES (-1, 7, now(), current_user);
@@ -54,7 +54,7 @@ func TestRestoreKeepsRowsThatFailTheirConstraints(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "shop.sqlite")
 	n.Command("", "database", "export", "shop", file)
-	n.Command("", "database", "create", "imported", "--dialect", "postgresql")
+	n.Command("", "database", "add", "imported", "--dialect", "postgresql")
 	n.Command("", "database", "import", "imported", file)
 
 	for _, name := range []string{"restored", "imported"} {

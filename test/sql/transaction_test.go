@@ -38,7 +38,7 @@ var errOutcomeUnknown = errors.New("the outcome is unknown")
 func createDatabaseIn(c *harness.Cluster, dialect, name string) {
 	c.T.Helper()
 	c.Nodes[0].Wait("able to create a database", func() bool {
-		_, err := c.Nodes[0].Try("", "database", "create", name, "--dialect", dialect)
+		_, err := c.Nodes[0].Try("", "database", "add", name, "--dialect", dialect)
 		return err == nil
 	})
 	c.Settle()

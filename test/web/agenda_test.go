@@ -354,7 +354,7 @@ func (a agenda) keepTasks() {
 }
 
 func (a agenda) keepContacts() {
-	a.load("contact", "ann", "book.vcf")
+	a.load("addressbook", "ann", "book.vcf")
 	a.Open("/contacts/duplicates")
 	a.click(".card button")
 	a.Text("No duplicates")
@@ -446,7 +446,7 @@ func TestAgendaIsAccessible(t *testing.T) {
 	feeds := httptest.NewServer(http.FileServer(http.Dir("testdata/agenda")))
 	defer feeds.Close()
 	a.load("calendar", "ann", "week.ics")
-	a.load("contact", "ann", "book.vcf")
+	a.load("addressbook", "ann", "book.vcf")
 	a.node.Command("", "calendar", "subscribe", "ann@"+domain, "Choir", feeds.URL+"/club.ics")
 	for _, step := range [][3]string{
 		{"week", agendaWeek, ".hours"}, {"event", "[title^=Design]", "#edit"},

@@ -81,7 +81,7 @@ func TestAssistantAcrossFailover(t *testing.T) {
 
 // fillShop adds four customers. Only Pat has an open order and has written lately.
 func fillShop(n harness.Office) {
-	n.Run("database create shop --dialect postgresql")
+	n.Run("database add shop --dialect postgresql")
 	n.Command("", "sql", "-d", "shop", "-c", `CREATE TABLE customer (id int PRIMARY KEY, name text, email text);
 		CREATE TABLE orders (customer int REFERENCES customer, state text);
 		INSERT INTO customer VALUES (1, 'Pat', 'pat@example.net'), (2, 'Kim', 'kim@example.net'),
@@ -125,7 +125,7 @@ func TestAssistantCredentials(t *testing.T) {
 	t.Parallel()
 	const ann, page = harness.OAuthAnn, "/account/assistants"
 	n := newOAuthNode(t)
-	shop := n.Value(n.Run("database create shop --owner bob@b.example"), "id")
+	shop := n.Value(n.Run("database add shop --owner bob@b.example"), "id")
 	native := n.OAuthApp(ann, "")
 	hosted := native
 	hosted.Redirect = "https://helper.example/back"

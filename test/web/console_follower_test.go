@@ -23,7 +23,7 @@ func TestPreviewThroughAFollower(t *testing.T) {
 		t.Run(dialect, func(t *testing.T) {
 			name := "shop_" + dialect
 			run := func(sql string) string { return string(leader.Command("", "sql", "-d", name, "-c", sql)) }
-			leader.Command("", "database", "create", name, "--dialect", dialect, "--owner", "admin@"+domain)
+			leader.Command("", "database", "add", name, "--dialect", dialect, "--owner", "admin@"+domain)
 			leader.Command("", "database", "outbox", name, "--send-from", "admin@"+domain)
 			run(`CREATE TABLE visit (n integer); CREATE TABLE customer (id integer PRIMARY KEY);
 				CREATE TABLE orders (id integer PRIMARY KEY, customer integer REFERENCES customer ON DELETE CASCADE);

@@ -25,7 +25,7 @@ func TestBrowserConsoleBesideAnotherClient(t *testing.T) {
 	t.Parallel()
 	n, _ := harness.NewTLSNode(t, "--resolver", "off")
 	n.AwaitOutboxLevel()
-	n.Command("", "database", "create", "shop", "--dialect", "postgresql", "--owner", "admin@"+domain)
+	n.Command("", "database", "add", "shop", "--dialect", "postgresql", "--owner", "admin@"+domain)
 	n.Command("", "database", "outbox", "shop", "--send-from", "admin@"+domain)
 	n.Command("", "sql", "-d", "shop", "-c", `CREATE TYPE speed AS ENUM ('post', 'express');
 		CREATE TABLE "User" (id integer PRIMARY KEY, name text, "Last seen" date);

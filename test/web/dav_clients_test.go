@@ -100,7 +100,7 @@ func TestDAVImportsFromRadicale(t *testing.T) {
 	harness.DAVHas(t, n.Command(password, "calendar", "import", harness.DAVAnn, url), `"unchanged":2`)
 	harness.DAVHas(t, n.Command("", "sql", "-d", "mail", "-c",
 		"SELECT calendar || summary FROM task"), "ClubWash")
-	n.Command(password, "contact", "import", harness.DAVAnn, url)
+	n.Command(password, "addressbook", "import", harness.DAVAnn, url)
 	harness.DAVHas(t, davAt(n, harness.DAVAnn, http.MethodGet, davBook, "").Body, "FN:Jörg")
 }
 

@@ -168,11 +168,11 @@ func TestOAuthDevices(t *testing.T) {
 	n.Has(bob.Get("/account/devices"), "No device")
 	n.Has(bob.Post("/account/devices", "id="+deviceID(n, harness.OAuthAnn, "laptop")), "404 ")
 	n.Has(app.Post("/account/devices", "id=0"), "404 ")
-	n.Refuses("account device revoke bob@b.example "+deviceID(n, harness.OAuthAnn, "laptop"), "device list")
-	n.Refuses("account device revoke "+harness.OAuthAnn+" laptop", "device list")
+	n.Refuses("account device remove bob@b.example "+deviceID(n, harness.OAuthAnn, "laptop"), "device list")
+	n.Refuses("account device remove "+harness.OAuthAnn+" laptop", "device list")
 	for name, revoke := range map[string]func(id, access, refresh string){
 		"by-owner":   func(id, _, _ string) { app.Post("/account/devices", "id="+id) },
-		"by-command": func(id, _, _ string) { n.Run("account device revoke " + harness.OAuthAnn + " " + id) },
+		"by-command": func(id, _, _ string) { n.Run("account device remove " + harness.OAuthAnn + " " + id) },
 		"by-administrator": func(id, _, _ string) {
 			n.Has(admin.Post("/admin/accounts/"+harness.OAuthAnn, "do=oauth-revoke&address="+harness.OAuthAnn+"&id="+id),
 				"device is revoked", `value="`+deviceID(n, harness.OAuthAnn, "laptop"))
@@ -214,7 +214,7 @@ func TestOAuthDevices(t *testing.T) {
 	n.Run("account disable " + harness.OAuthAnn)
 	bearer(n, harness.OAuthAnn, access, false)
 	n.Has(app.Refresh(refresh), "invalid_grant")
-	for _, line := range []string{"account disable " + harness.OAuthAnn + " --undo", "account session end " + harness.OAuthAnn,
+	for _, line := range []string{"account disable " + harness.OAuthAnn + " --undo", "account session remove " + harness.OAuthAnn,
 		"account rename " + harness.OAuthAnn + " jo@a.example", "sso rotate"} {
 		n.Run(line)
 	}

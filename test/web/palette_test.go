@@ -25,7 +25,7 @@ func palette(b *browser.Browser, keys string) {
 func TestBrowserPaletteOnASlowLink(t *testing.T) {
 	t.Parallel()
 	d := newMailDayOf(t, 4)
-	d.node.Command("", "database", "create", "sales")
+	d.node.Command("", "database", "add", "sales")
 	link := d.SlowLink()
 	arrives := func(condition string) {
 		t.Helper()
@@ -118,7 +118,7 @@ func TestBrowserSearchAndEventsWithoutScript(t *testing.T) {
 	a.click("#save")
 	a.synced("ann", "calendar", "SUMMARY:Budget", "20410505T150000", "/mail/b/", "mailto:"+bob)
 
-	a.node.Command("", "contact", "import", ann, a.file("born.vcf", []byte(
+	a.node.Command("", "addressbook", "import", ann, a.file("born.vcf", []byte(
 		"BEGIN:VCARD\nVERSION:3.0\nFN:Lea\nBDAY:2000-02-29\nEND:VCARD\n"+
 			"BEGIN:VCARD\nVERSION:4.0\nFN:Max\nBDAY:--0228\nEND:VCARD\n")))
 	a.Open("/calendar?view=day&date=2041-02-28")

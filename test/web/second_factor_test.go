@@ -93,10 +93,10 @@ func TestBrowserSecondFactor(t *testing.T) {
 	b.Open("/account") // still at the door
 	b.Text("Password")
 
-	if out := string(n.Command("", "account", "factor", "list", admin)); !strings.Contains(out, `"My phone"`) || !strings.Contains(out, `"recovery_codes": 9`) && !strings.Contains(out, `"recovery_codes":9`) || strings.Contains(out, key) {
+	if out := string(n.Command("", "account", "2fa", "list", admin)); !strings.Contains(out, `"My phone"`) || !strings.Contains(out, `"recovery_codes": 9`) && !strings.Contains(out, `"recovery_codes":9`) || strings.Contains(out, key) {
 		t.Errorf("factor list: %s", out)
 	}
-	n.Command("", "account", "factor", "remove", admin)
+	n.Command("", "account", "2fa", "remove", admin)
 	b.LogIn(admin, password)
 	isIn(b)
 	if !n.IMAPOpens(admin, password) {

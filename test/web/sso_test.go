@@ -85,7 +85,7 @@ func TestSSOWithSlapd(t *testing.T) {
 	person("Bob", "bob@b.example")
 	add("cn=it,o=a", "objectClass", "groupOfNames", "member", "cn=Ann,o=a")
 
-	n.Run("database create shop")
+	n.Run("database add shop")
 	n.Refuses("sso ldap a.example --base o=a --url ldaps://"+secure, "certificate")
 	n.Refuses("sso ldap a.example --base o=none --url ldap://"+plain, "No Such Object")
 	n.Run("sso ldap a.example --base o=a --bind-dn cn=root,o=a --bind-password-stdin --ca "+dir+
@@ -245,7 +245,7 @@ func TestSSOWithOpenIDProvider(t *testing.T) {
 	}
 	enter(0)
 	bearer(n, "ann@a.example", signed, false)
-	n.Run("account session end ann@a.example")
+	n.Run("account session remove ann@a.example")
 	b.Open("/account")
 	b.Do("again", browser.Click(`a[href^="/login/sso"]`))
 	enter(1)

@@ -17,9 +17,9 @@ func (c accountCommands) oauthDeviceCommand() *cobra.Command {
 	device := cli.Group("device", "Devices that have logged in with OAuth")
 	device.AddCommand(
 		cli.Declared(c.Invocation, access.ListDevices, printOAuthDevices),
-		cli.Declared(c.Invocation, access.RevokeDevice, func(w io.Writer, r access.Revoked) {
+		cli.Named("remove", cli.Declared(c.Invocation, access.RevokeDevice, func(w io.Writer, r access.Revoked) {
 			fmt.Fprintln(w, "devices revoked:", r.Revoked)
-		}),
+		})),
 	)
 	return device
 }

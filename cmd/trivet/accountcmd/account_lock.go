@@ -71,10 +71,10 @@ func (c accountCommands) connectionCommand() *cobra.Command {
 	connection := cli.Group("connection", "Open connections of an account")
 	connection.AddCommand(
 		cli.Declared(c.Invocation, access.ListConnections, printConnections),
-		cli.Declared(c.Invocation, access.EndConnection, func(w io.Writer, d access.Disconnected) {
+		cli.Named("remove", cli.Declared(c.Invocation, access.EndConnection, func(w io.Writer, d access.Disconnected) {
 			fmt.Fprintf(w, "connections closed: %d\n", d.Closed)
 			printSilent(w, d.Silent)
-		}),
+		})),
 	)
 	return connection
 }

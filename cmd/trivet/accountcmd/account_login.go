@@ -46,7 +46,7 @@ func (c accountCommands) sessionCommand() *cobra.Command {
 	session.AddCommand(
 		cli.DeclaredAs[control.Named](c.Invocation, "session.list", "list ADDRESS",
 			"List where an account is logged in", printSessions),
-		cli.Command("end ADDRESS [ID]", "Log an account out of one browser, or of all", 1, 2,
+		cli.Command("remove ADDRESS [ID]", "Log an account out of one browser, or of all", 1, 2,
 			c.sessionEnd),
 	)
 	return session

@@ -22,16 +22,11 @@ func Commands(c *cli.Invocation) []*cobra.Command {
 	calendar := events.group("calendar", "Calendars and task lists")
 	calendar.AddCommand(events.set(), events.publish(), events.subscribe(), events.refresh())
 	cards := commands{c, collection.Cards, "an address book"}
-	contact := cards.addressBooks("contact") // the released name
-	contact.Hidden = true
-	return []*cobra.Command{calendar, cards.addressBooks("addressbook"), contact}
+	books := cards.group("addressbook", "Address books")
+	books.AddCommand(cards.rename())
+	return []*cobra.Command{calendar, books}
 }
 
-func (c commands) addressBooks(name string) *cobra.Command {
-	group := c.group(name, "Address books")
-	group.AddCommand(c.rename())
-	return group
-}
 
 func (c commands) group(name, short string) *cobra.Command {
 	group := cli.Group(name, short)

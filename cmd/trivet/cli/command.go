@@ -18,18 +18,30 @@ func Group(use, short string) *cobra.Command {
 		// Let RunE see an unknown subcommand and report it as a usage error.
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				err := fmt.Errorf("unknown command %q", args[0])
-				if advice := notCommands[args[0]]; advice != "" && !cmd.HasParent() {
-					err = fmt.Errorf("%w; %s", err, advice)
-				} else if near := suggestions(cmd, args); len(near) > 0 {
-					err = fmt.Errorf("%w; did you mean %s?", err, strings.Join(near, " or "))
-				}
-				return UsageOf(cmd, err)
+			if len(args) == 0 {
+				return UsageOf(cmd, fmt.Errorf("a command is missing"))
 			}
-			return UsageOf(cmd, fmt.Errorf("a command is missing"))
+			if advice := notCommands[args[0]]; advice != "" && !cmd.HasParent() {
+				return UsageOf(cmd, fmt.Errorf("unknown command %q; %s", args[0], advice))
+			}
+			return UnknownCommand(cmd, args[0], suggestions(cmd, args)...)
 		},
 	}
+}
+
+// UnknownCommand returns the error for a word that is no subcommand of group. near lists those that it may mean.
+func UnknownCommand(group *cobra.Command, word string, near ...string) error {
+	err := fmt.Errorf("unknown command %q", word)
+	if len(near) > 0 {
+		err = fmt.Errorf("%w; did you mean %s?", err, strings.Join(near, " or "))
+	}
+	return UsageOf(group, err)
+}
+
+// Named gives cmd another name, and returns it. A declared command has the last word of its operation's name.
+func Named(name string, cmd *cobra.Command) *cobra.Command {
+	cmd.Use = name + strings.TrimPrefix(cmd.Use, cmd.Name())
+	return cmd
 }
 
 // Command returns a command that takes between least and most arguments. use must name the

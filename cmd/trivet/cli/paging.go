@@ -26,8 +26,7 @@ func isList(cmd *cobra.Command) bool {
 }
 
 // otherLists holds the list commands whose names do not end in "list".
-var otherLists = []string{"trivet calendar history", "trivet contact history",
-	"trivet addressbook history", "trivet imap submitters", "trivet trace"}
+var otherLists = []string{"trivet calendar history", "trivet addressbook history", "trivet imap submitters", "trivet trace"}
 
 // Paged adds --search, --offset and --limit to a list, or to a command that lists when it has no
 // arguments. They reach the node through the command's context.

@@ -20,7 +20,7 @@ func (c flowCommands) banCommand() *cobra.Command {
 	ban.AddCommand(
 		c.banListCommand(),
 		c.banAddCommand(),
-		cli.Command("lift NETWORK", "End the ban and the lockouts of a network", 1, 1, c.banLift),
+		cli.Command("remove NETWORK", "End the ban and the lockouts of a network", 1, 1, c.banRemove),
 	)
 	return ban
 }
@@ -89,7 +89,7 @@ func (c flowCommands) banAddCommand() *cobra.Command {
 	return cmd
 }
 
-func (c flowCommands) banLift(cmd *cobra.Command, args []string) error {
+func (c flowCommands) banRemove(cmd *cobra.Command, args []string) error {
 	network, err := networkArgument(args[0])
 	if err != nil {
 		return err

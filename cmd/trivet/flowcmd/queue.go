@@ -171,7 +171,7 @@ func queueText(w io.Writer, l outbound.QueueList) {
 }
 
 func (c flowCommands) queueDropCommand() *cobra.Command {
-	cmd := cli.Command("drop [ID...]", "Remove recipients from the queue, and notify the sender", 0,
+	cmd := cli.Command("remove [ID...]", "Remove recipients from the queue, and notify the sender", 0,
 		cli.Unlimited, nil)
 	filter := queueFilterFlags(cmd)
 	all := cmd.Flags().Bool("all", false, "all recipients in the queue")

@@ -17,7 +17,7 @@ func (c flowCommands) senderCommand() *cobra.Command {
 	cmd.AddCommand(
 		cli.DeclaredAs[control.Nothing](c.Invocation, "sender.list", "list",
 			"List the domains with an exception for DMARC or ARC", printSenders),
-		cli.Command("policy DOMAIN none|quarantine|reject|default",
+		cli.Command("set DOMAIN none|quarantine|reject|default",
 			"Use this policy (DMARC) instead of what a domain publishes", 2, 2, c.senderPolicy),
 		cli.Command("trust DOMAIN", "Trust a domain's ARC seals", 1, 1, c.senderTrust),
 		cli.Command("distrust DOMAIN", "Stop trusting a domain's ARC seals", 1, 1,

@@ -24,8 +24,8 @@ func Command(c *cli.Invocation) *cobra.Command {
 	group := cli.Group("sieve", "Sieve scripts, which filter an account's new mail")
 	group.AddCommand(
 		cli.Declared(c, sieveadmin.List, printScripts),
-		cli.Declared(c, sieveadmin.Put, printScripts),
-		getCommand(c),
+		cli.Named("set", cli.Declared(c, sieveadmin.Put, printScripts)),
+		cli.Named("show", showCommand(c)),
 		cli.Declared(c, sieveadmin.Activate, printScripts),
 		cli.Declared(c, sieveadmin.Deactivate, printScripts),
 		cli.Declared(c, sieveadmin.Remove, cli.PrintRemoved),
@@ -35,8 +35,8 @@ func Command(c *cli.Invocation) *cobra.Command {
 	return group
 }
 
-// getCommand prints a script byte for byte, except that a terminal gets no control characters.
-func getCommand(c *cli.Invocation) *cobra.Command {
+// showCommand prints a script byte for byte, except that a terminal gets no control characters.
+func showCommand(c *cli.Invocation) *cobra.Command {
 	var failed error
 	return cli.DeclaredWithCheck(c, sieveadmin.Get, func(_ io.Writer, s scripts.Script) {
 		out, source := printable.Unwrap(c.Out), s.Source

@@ -41,7 +41,7 @@ func (c spamCommands) reputationCommand() *cobra.Command {
 		"List entries whose name contains TEXT, the latest first", printReputations)
 	reputation.AddCommand(
 		cmd,
-		cli.DeclaredAs[reputationName](c.Invocation, "spam.reputation.forget", "forget NAME",
+		cli.DeclaredAs[reputationName](c.Invocation, "spam.reputation.forget", "remove NAME",
 			"Remove an entry and its greylist records", printForgotten),
 	)
 	return reputation
@@ -151,7 +151,7 @@ func (c spamCommands) keptCommand() *cobra.Command {
 			func(w io.Writer, k antispam.KeptShown) { printKept(w, []antispam.KeptShown{k}) }),
 		cli.DeclaredAs[antispam.KeptID](c.Invocation, "spam.release", "release ID",
 			"Deliver a challenged message, as if the sender had answered", printDone("delivered")),
-		cli.DeclaredAs[antispam.KeptID](c.Invocation, "spam.drop", "drop ID",
+		cli.DeclaredAs[antispam.KeptID](c.Invocation, "spam.drop", "remove ID",
 			"Discard a challenged message", printDone("discarded")),
 	)
 	return kept

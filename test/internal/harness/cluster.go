@@ -265,7 +265,7 @@ func (c *Cluster) Restart(nodes []*Node, meanwhile func(*Node)) {
 func (c *Cluster) CreateDatabase(name string) {
 	c.T.Helper()
 	c.Nodes[0].Wait("able to create a database", func() bool {
-		_, err := c.Nodes[0].Try("", "database", "create", name)
+		_, err := c.Nodes[0].Try("", "database", "add", name)
 		return err == nil
 	})
 	c.Settle()

@@ -67,7 +67,7 @@ type MailDB struct {
 // Create creates a database with an outbox.
 func (s MailShop) Create(name, dialect string) MailDB {
 	s.Command(Password, "account", "add", name+"@"+Domain, "--password-stdin")
-	s.Command("", "database", "create", name, "--dialect", dialect, "--owner", name+"@"+Domain)
+	s.Command("", "database", "add", name, "--dialect", dialect, "--owner", name+"@"+Domain)
 	s.Command("", "database", "outbox", name, "--send-from", name+"@"+Domain)
 	return s.Connect(name)
 }

@@ -17,7 +17,7 @@ type Mode string
 const (
 	Active Mode = "active" // the original
 	Copy   Mode = "copy"   // started from copied files, or moved to another disk
-	Trial  Mode = "trial"  // restored with --trial
+	Trial  Mode = "trial"  // restored with --test
 )
 
 const settingMode = "gate.mode"
