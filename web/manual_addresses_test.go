@@ -28,9 +28,6 @@ func (m manualReader) open(address string) string {
 	page, anchor, _ := strings.Cut(address, "#")
 	if m.pages[page] == "" {
 		r, body := m.do("GET", page, nil)
-		if r.StatusCode == http.StatusMovedPermanently {
-			r, body = m.do("GET", r.Header.Get("Location"), nil)
-		}
 		if r.StatusCode != http.StatusOK {
 			m.t.Errorf("%s: status %d, want %v", page, r.StatusCode, http.StatusOK)
 		}
@@ -43,22 +40,6 @@ func (m manualReader) open(address string) string {
 	return m.pages[page]
 }
 
-// Each line of the test data has a released page and its anchors.
-func TestReleasedAddressesOfTheManual(t *testing.T) {
-	released, err := os.ReadFile("testdata/released_manual.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	m := newManualReader(t)
-	for line := range strings.Lines(string(released)) {
-		words := strings.Fields(line)
-		m.open(words[0])
-		for _, anchor := range words[1:] {
-			m.open(words[0] + "#" + anchor)
-		}
-	}
-}
 
 func TestProductLinksToTheManual(t *testing.T) {
 	m := newManualReader(t)

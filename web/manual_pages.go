@@ -17,7 +17,6 @@ import (
 type manualPage struct {
 	Parts []manual.Part
 	Text  template.HTML
-	Moved []movedSection
 	Asked string // the search query
 	Found []docsearch.Hit
 }
@@ -38,11 +37,6 @@ func (s *Shell) mountManual(files fs.FS) {
 
 	show := func(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		m := load()
-		const howto = manual.Path + "/howto/"
-		if name, moved := movedPages[strings.TrimPrefix(r.URL.Path, howto)]; moved {
-			http.Redirect(w, r, howto+name, http.StatusMovedPermanently)
-			return nil
-		}
 		if file := strings.TrimPrefix(r.URL.Path, manual.Path+"/"); m.IsPicture(file) {
 			http.ServeFileFS(w, r, files, file)
 			return nil
@@ -59,7 +53,7 @@ func (s *Shell) mountManual(files fs.FS) {
 		}
 
 		text := markdown(string(data), func(target string) string { return m.Link(entry.File, target) })
-		page := manualPage{Parts: m.Parts, Text: text, Moved: movedFrom(m, entry.Path)}
+		page := manualPage{Parts: m.Parts, Text: text}
 		return s.Render(w, r, v, View{Title: entry.Title, Page: s.pages.manual, Data: page})
 	}
 

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -60,19 +59,6 @@ func TestManualSearch(t *testing.T) {
 
 	if len(m.Parts) != 6 || m.Parts[4].Entries[0].Title != "Back it up" {
 		t.Errorf("got %+v, want all parts, with \"Back it up\" first in the fifth", m.Parts)
-	}
-}
-
-func TestMovedPagesOfTheManualRedirect(t *testing.T) {
-	ts := newTestShell(t)
-	for old, name := range movedPages {
-		r, _ := ts.do("GET", "/docs/howto/"+old, nil)
-		if r.StatusCode != http.StatusMovedPermanently || r.Header.Get("Location") != "/docs/howto/"+name {
-			t.Errorf("%s: %d to %q, want 301 to /docs/howto/%s", old, r.StatusCode, r.Header.Get("Location"), name)
-		}
-		if _, err := os.Stat("../docs/howto/" + name + ".md"); err != nil {
-			t.Error(err)
-		}
 	}
 }
 
