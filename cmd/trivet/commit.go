@@ -9,7 +9,7 @@ import (
 )
 
 // nextRelease is the number that the changelog's section "Unreleased" will get.
-const nextRelease = "0.7.0"
+const nextRelease = "0.8.0"
 
 // stamp is "HASH,SECONDS,COUNT[,dirty]". The linker sets it to the output of packaging/stamp.
 var stamp string

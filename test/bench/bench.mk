@@ -15,7 +15,7 @@ benchoffice: build ## measure what a busy hour of 10, 100 and 1,000 people costs
 benchcluster: build ## measure three nodes beside PostgreSQL with synchronous standbys: ONLY=near, far or tasks
 	TRIVET_BENCH_ROUNDS=$${TRIVET_BENCH_ROUNDS:-3} $(LONG) '^TestBenchThreeNodes$$/$(ONLY)' ./test/bench
 
-RELEASE ?= d10c326
+RELEASE ?= 6eea31f
 
 benchrelease: build bin/trivet-$(RELEASE) ## measure the main loads of mail and SQL beside the last release, or the commit RELEASE
 	TRIVET_BENCH_ROUNDS=$${TRIVET_BENCH_ROUNDS:-3} TRIVET_BENCH_BESIDE='$(CURDIR)/bin/trivet-$(RELEASE)' $(LONG) '^TestBenchRelease$$/$(ONLY)' ./test/bench

@@ -36,7 +36,7 @@ func TestReleasedRoutes(t *testing.T) {
 		}
 		awaitSent(p.node, smarthost)
 
-		n.Run("spam held release " + n.Value(n.Run("spam held list fifth.test"), "id"))
+		n.Run("spam quarantine release " + n.Value(n.Run("spam quarantine list fifth.test"), "id"))
 		awaitSent(p.node, smarthost, "Held")
 		n.Has(smarthost.Got()[0].Data, "<info@fifth.test>")
 	})

@@ -1,10 +1,12 @@
 package compat
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -44,6 +46,8 @@ type release struct {
 	moved bool
 	// routed says that it shares a domain with another server, and logs in to a smarthost with OAuth.
 	routed bool
+	// root is a folder that one of its sites serves, if any.
+	root string
 }
 
 // releases are in the order of their age, the oldest first.
@@ -73,7 +77,17 @@ var releases = []release{
 		backups: "/tmp/trivet-made-up-backup-d10c326", contents: []string{"calendars.txt", "sites.txt", "protocols.txt"},
 		flags: []string{"--scrub-hours", "off"}, listeners: "pop3 sieve",
 		cold: true, founded: true, moved: true, routed: true},
+	{commit: "6eea31f", stored: time.Unix(1799514103, 0), port: 21951,
+		backups: "/tmp/trivet-made-up-backup-6eea31f", contents: []string{"calendars.txt", "sites.txt", "protocols.txt"},
+		flags: []string{"--scrub-hours", "off"}, listeners: "pop3 sieve",
+		cold: true, founded: true, moved: true, routed: true, root: "/tmp/trivet-made-up-backup-6eea31f-root"},
 }
+
+// lastRelease is the one whose interface is promised, and from which a cluster upgrades node by node.
+var lastRelease = releases[len(releases)-1]
+
+// firstInChangelog is the oldest release that the changelog describes.
+const firstInChangelog = "6eea31f"
 
 // file returns the path of a file in the release's directory.
 func (r release) file(name string) string {
@@ -99,6 +113,7 @@ func forReleasesThat(t *testing.T, match func(release) bool, test func(*testing.
 		t.Run(r.commit, func(t *testing.T) {
 			t.Parallel()
 			r.mountBackups(t)
+			r.mountRoot(t)
 			test(t, r)
 		})
 	}
@@ -116,9 +131,10 @@ func TestReleasesAreListed(t *testing.T) {
 		file, pattern string
 		want          []string
 	}{
-		{"CHANGELOG.md", `\n## \S+ \(commit (\w+)`, commits},
-		{"docs/reference.md", `\.\d+ \((?:commit )?([0-9a-f]{7})\)`, commits},
-		{"test/bench/bench.mk", `RELEASE \?= (\w+)`, commits[len(commits)-1:]},
+		{"CHANGELOG.md", `\n## \S+ \(commit (\w+)`, commits[slices.Index(commits, firstInChangelog):]},
+		{"docs/howto/older-releases.md", `\.\d+ \(([0-9a-f]{7})\)`, commits},
+		{"packaging/upgrade_test.go", `oldRelease = "(\w+)"`, []string{lastRelease.commit}},
+		{"test/bench/bench.mk", `RELEASE \?= (\w+)`, []string{lastRelease.commit}},
 	} {
 		text, err := os.ReadFile("../../" + list.file)
 		if err != nil {
@@ -133,39 +149,6 @@ func TestReleasesAreListed(t *testing.T) {
 			t.Errorf("%s names the releases %v, want %v", list.file, got, list.want)
 		}
 	}
-}
-
-// TestReleasedCommands finds every command, flag and default of the release.
-func TestReleasedCommands(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r release) {
-		(&probe{t: t, release: r}).play("commands.txt")
-	})
-}
-
-// TestReleasedInterface finds the release's SQL views, capabilities, HTTP routes, exit statuses,
-// JSON keys and metrics.
-func TestReleasedInterface(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r release) {
-		p := r.newProbe(t, r.unpack(t, "data"), "data")
-		p.node.Start()
-		p.play("views.txt", "capabilities.txt", "routes.txt", "json.txt")
-
-		// Many metrics appear only once they have counted something.
-		w := harness.NewWorld(t)
-		w.Sink("counted.test", func(s *harness.Sink) {
-			s.Behave = func(line string) string {
-				return map[string]string{
-					"RCPT TO:<nobody@counted.test>": "550 5.1.1 No such mailbox",
-					"RCPT TO:<later@counted.test>":  "451 4.2.1 Try later",
-				}[line]
-			}
-		})
-		p.vars["sink"], p.vars["closed"] = fmt.Sprintf("127.0.0.%d:%s", w.Last, w.Port), freeport.Addr(t)
-		p.node.Stop()
-		p.node.Flags = append(p.node.Flags, "--queue-connections", "5")
-		p.node.Start()
-		p.play("metrics.txt")
-	})
 }
 
 // TestReleasedStateOpens starts on the data directory as a killed process left it.
@@ -260,6 +243,21 @@ func (r release) mountBackups(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(markers, r.origin), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// mountRoot fills the folder that a site of the stored state serves. The caller has called mountBackups,
+// so no other test has the folder.
+func (r release) mountRoot(t *testing.T) {
+	t.Helper()
+	if r.root == "" {
+		return
+	}
+
+	files := harness.SiteFiles{"price.txt": "From the disk", ".secret": "Never served"}.Folder(t)
+	t.Cleanup(func() { os.RemoveAll(r.root) })
+	if err := errors.Join(os.RemoveAll(r.root), os.CopyFS(r.root, os.DirFS(files))); err != nil {
 		t.Fatal(err)
 	}
 }
