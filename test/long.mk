@@ -1,18 +1,17 @@
 # Runs that are too long for CI, or that need large programs or a copy of another project.
 
 MORE_STAGES := more-mail more-sql more-web more-apps more-cluster more-states
-RELEASED_STAGES := $(addprefix released-,main $(AREAS) $(MORE_STAGES))
 
 # The stages of `make test-release`. Each is a target that runs alone; keep it under 30 minutes.
-RELEASE_STAGES := $(MORE_STAGES) $(RELEASED_STAGES) test-race-all \
-	upgrades meaning test-package recipes machine machine-docker reproducible vet-darwin zones \
+RELEASE_STAGES := $(MORE_STAGES) test-race-all \
+	meaning test-package recipes machine machine-docker reproducible vet-darwin zones \
 	sqltools clients davclients webkit samba packages workerd \
 	models delivery postfix schedules sqlforms sqlslips sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
 	nemesis-mail nemesis-sql nemesis-outbox nemesis-250ms pauses failover-haproxy failover-keepalived failover-dns \
 	powercut trickle queue backups years sick founding memory tier big sqlbig \
 	try-small-benchmarks try-benchmarks
 
-.PHONY: $(RELEASE_STAGES) released reach fuzz nemesis failover dex h2spec wpt hono starters cldr update-data
+.PHONY: $(RELEASE_STAGES) reach fuzz nemesis failover dex h2spec wpt hono starters cldr update-data
 
 # These runs print their measurements, and keep their files on a disk.
 VERBOSE := $(STRICT) -v /usr/bin/env TMPDIR=$${TMPDIR:-/tmp}
@@ -34,32 +33,6 @@ CONCURRENT = $(filter-out trivet/pgsql trivet/pgsql/builtin,$(call packages_with
 
 test-race-all: ## the packages that start goroutines under the race detector, with their slow tests
 	@$(STRICT) $(RACE_TEST) $(SKIP_DEFERRED)'|$(SEQUENTIAL)' $(CONCURRENT)
-
-# released_tests runs go test with the arguments $1 in a clone of the last release, against today's binary.
-# The tests of containers collect the licences of that release's modules, in a namespace without a network.
-released_tests = source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && chmod 755 "$$source" && \
-	git clone -q --shared --no-checkout . "$$source" && git -C "$$source" checkout -q --detach $(RELEASE) && \
-	toolchain=$$(test/earlier/toolchain $(RELEASE)) && GOTOOLCHAIN=$$toolchain $(GO) -C "$$source" mod download && \
-	$(STRICT) -C "$$source" -may-fail test/earlier/may-fail.txt env GOTOOLCHAIN=$$toolchain $(TEST) -json -p 1 -parallel $(JOBS) $1
-# released_deferred is like deferred, for the list of that release.
-released_deferred = $(sort $(shell git show $(RELEASE):test/deferred.txt | awk '$$1 ~ /^($1)$$/ {print $$$2}'))
-# released_areas selects the tests of the areas $1 that match RUN, or else those that the release's CI ran.
-released_areas = $(if $(value RUN),-run '$(value RUN)',-skip $(call exactly,$(call released_deferred,[a-z].*,3))) \
-	$(patsubst %/main,%,$(addprefix ./test/,$1))
-
-released: build ## run the last release's system tests against today's binary; AREA=mail and RUN=TestName choose some
-	@$(call released_tests,$(call released_areas,$(or $(AREA),main $(AREAS))))
-
-$(addprefix released-,main $(AREAS)): released-%: build
-	@$(call released_tests,$(call released_areas,$*))
-
-HANGING = $(shell awk '$$4 == "it" && $$5 == "hangs" {print $$2}' test/earlier/may-fail.txt)
-
-$(addprefix released-,$(MORE_STAGES)): released-%: build
-	@$(call released_tests,-run $(call exactly,$(filter-out $(HANGING),$(call released_deferred,$*,3))) $(addprefix ./,$(call released_deferred,$*,2)))
-
-upgrades: build ## build each release before the last, and upgrade a cluster from it
-	TRIVET_UPGRADE_FROM=older $(SYSTEM_TEST) -run '^TestUpgrade$$' ./test/compat
 
 meaning: build ## run the last release's scripts, views, imports, hooks, applications and mail addresses before and after an upgrade
 	$(LONG) $(DEFERRED_HERE)
@@ -106,7 +79,7 @@ nemesis-mail: TORMENTED := TestNemesis|TestNemesisDestroysAllNodes
 nemesis-sql: TORMENTED := TestSQLHistory|TestTransactionHistory
 nemesis-outbox: TORMENTED := TestNemesisOfSQLMail
 nemesis-250ms: TORMENTED := TestNemesis|TestTransactionHistory
-nemesis-250ms: export TRIVET_NEMESIS_HEARTBEAT := absent
+nemesis-250ms: export TRIVET_NEMESIS_HEARTBEAT := 250ms
 nemesis-mail nemesis-sql nemesis-outbox nemesis-250ms: build
 	TRIVET_NEMESIS=10m $(LONG) '^($(TORMENTED))$$' ./test/cluster ./test/sql
 

@@ -1,16 +1,13 @@
 // Testreport runs a command that runs go test -json, prints the results as go test does, and ends
 // with the list of skipped tests.
 //
-//	testreport [-v] [-C DIR] [-allow FILE] [-may-fail FILE] [-record FILE] [-times FILE] COMMAND [ARGUMENT...]
+//	testreport [-v] [-allow FILE] [-record FILE] [-times FILE] COMMAND [ARGUMENT...]
 //
 // Output that is not an event of go test is passed on. With -allow, a
 // skipped test that FILE does not name fails the run. FILE has a package and a test on each line,
 // such as "trivet/test/bench TestBenchSQL"; # starts a comment. -record writes the skipped tests
 // in the same form, so that a later run can make up for them. -times appends the seconds, the
 // package and the name of each test. A run without any test fails.
-//
-// -may-fail names tests whose failure does not fail the run, in the form of -allow, each with its
-// reason as the comment. It excuses no panic, timeout or build failure, and a test must run unskipped.
 //
 // Unless TMPDIR is set, the command keeps its temporary files in memory if enough is free.
 package main
@@ -27,19 +24,15 @@ import (
 
 // options are the flags of the command. An empty file name switches its feature off.
 type options struct {
-	dir         string
-	allowFile   string
-	mayFailFile string
-	recordFile  string
-	timesFile   string
-	verbose     bool
+	allowFile  string
+	recordFile string
+	timesFile  string
+	verbose    bool
 }
 
 func main() {
 	var o options
 	flag.StringVar(&o.allowFile, "allow", "", "file that names the only tests that may be skipped")
-	flag.StringVar(&o.mayFailFile, "may-fail", "", "file that names the tests that may fail, with the reasons")
-	flag.StringVar(&o.dir, "C", "", "root of the module in which to run the command")
 	flag.StringVar(&o.recordFile, "record", "", "file to write the skipped tests to")
 	flag.StringVar(&o.timesFile, "times", "", "file to append the duration of each test to")
 	flag.BoolVar(&o.verbose, "v", false, "print the output of all tests as it comes")
@@ -56,19 +49,10 @@ func main() {
 }
 
 func run(command []string, o options, out io.Writer) error {
-	r := newReport(out, o.verbose)
-	if o.mayFailFile != "" {
-		var err error
-		if r.excuses, err = readExcuses(o.mayFailFile, o.dir); err != nil {
-			return err
-		}
-	}
-
 	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Dir = o.dir
 	cmd.Stderr = os.Stderr
 	if os.Getenv("TMPDIR") == "" && hasSpace(memoryDir) {
-		cmd.Env = append(cmd.Environ(), "TMPDIR="+memoryDir)
+		cmd.Env = append(os.Environ(), "TMPDIR="+memoryDir)
 	}
 
 	events, err := cmd.StdoutPipe()
@@ -79,25 +63,21 @@ func run(command []string, o options, out io.Writer) error {
 		return err
 	}
 
+	r := newReport(out, o.verbose)
 	stop := r.showProgress(os.Stderr)
-	err = r.read(events)
-	exit := cmd.Wait()
+	err = errors.Join(r.read(events), cmd.Wait())
 	stop()
-	if cmd.ProcessState.ExitCode() == 1 && len(r.excused) > 0 && !r.broken {
-		exit = nil // conclude reports the failures without an excuse
-	}
 
 	r.summarize()
-	return errors.Join(err, exit, conclude(r, o))
+	return errors.Join(err, conclude(r, o))
 }
 
 // conclude writes the files that the options name, and returns the reasons why the run has failed.
 func conclude(r *report, o options) error {
-	errs := []error{r.checkSubtests()}
-	skipsCount := len(r.skips) > 0 && o.mayFailFile == ""
+	var errs []error
 	if r.failed.Load() > 0 {
 		errs = append(errs, errors.New("tests failed"))
-	} else if r.passed.Load() == 0 && len(r.excused) == 0 && !skipsCount {
+	} else if r.passed.Load() == 0 && len(r.skips) == 0 {
 		errs = append(errs, errors.New("no test ran"))
 	}
 

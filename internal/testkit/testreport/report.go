@@ -29,16 +29,10 @@ type report struct {
 	passed, failed atomic.Int64
 	skips          []skip
 	times          times
-
-	excuses  []excuse
-	outcomes map[string]string // "pass", "fail" or "skip", by package and name
-	excused  map[string]bool   // the packages in which a test has failed that may
-	broken   bool              // a package has failed without such a test, or before its end
 }
 
 func newReport(out io.Writer, verbose bool) *report {
-	return &report{out: out, verbose: verbose, running: map[string]map[string][]string{}, times: times{},
-		outcomes: map[string]string{}, excused: map[string]bool{}}
+	return &report{out: out, verbose: verbose, running: map[string]map[string][]string{}, times: times{}}
 }
 
 // read handles all events of in, and copies its other lines.
@@ -87,19 +81,13 @@ func (r *report) endTest(e event) {
 	delete(r.running[e.Package], e.Test)
 	r.times.add(e)
 
-	test := e.Package + " " + e.Test
-	r.outcomes[test] = e.Action
 	switch e.Action {
 	case "pass":
 		r.passed.Add(1)
 	case "fail":
-		if r.isExcused(test) {
-			r.excused[e.Package] = true
-		} else {
-			r.failed.Add(1)
-		}
+		r.failed.Add(1)
 	case "skip":
-		r.skips = append(r.skips, skip{test: test, reason: skipReason(output)})
+		r.skips = append(r.skips, skip{test: e.Package + " " + e.Test, reason: skipReason(output)})
 	}
 
 	if e.Action == "fail" || slices.ContainsFunc(output, isRuntimeReport) {
@@ -120,9 +108,6 @@ func (r *report) endPackage(e event) {
 	case e.Action == "pass" && len(own) > 0:
 		r.show(own[len(own)-1])
 	case e.Action == "fail":
-		finished := slices.Contains(own, "FAIL\n") // package testing prints this after the last test
-		r.broken = r.broken || !finished || !r.excused[e.Package]
-
 		// A panic or a timeout is in the output of a test that never ended.
 		names := slices.Sorted(maps.Keys(tests))
 		for _, name := range slices.Backward(names) {
@@ -164,9 +149,6 @@ func (r *report) showProgress(out io.Writer) (stop func()) {
 }
 
 func (r *report) summarize() {
-	if list := r.listExcuses(); list != "" {
-		fmt.Fprintf(r.out, "\nMay fail:\n%s", list)
-	}
 	if len(r.skips) > 0 {
 		fmt.Fprintf(r.out, "\nSkipped:\n%s", listSkips(r.skips))
 	}

@@ -26,12 +26,3 @@ func TestSkip(t *testing.T) {
 }
 
 func TestSkipPart(t *testing.T) { t.Run("part", func(t *testing.T) { t.SkipNow() }) }
-
-func TestHalves(t *testing.T) {
-	t.Run("good", TestPass)
-	t.Run("bad", TestFail)
-}
-
-func TestPanic(t *testing.T) { panic("on purpose") }
-
-func TestHang(t *testing.T) { select {} }
