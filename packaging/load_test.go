@@ -27,7 +27,6 @@ type client struct {
 
 	successes    atomic.Int64
 	acknowledged []string
-	failures     int
 	longest      time.Duration
 }
 
@@ -54,15 +53,12 @@ func startLoad(t *testing.T, members map[string]*member) *load {
 
 func (c *client) work(ctx context.Context, t *testing.T) {
 	for i := 0; ctx.Err() == nil; i++ {
-		mark, began, wasNew := fmt.Sprintf("mark_%s_%d", c.name, i), time.Now(), c.at.runsNew.Load()
-		switch err := c.write(c.at.host, c.name, mark); {
-		case err == nil:
+		mark, began := fmt.Sprintf("mark_%s_%d", c.name, i), time.Now()
+		if err := c.write(c.at.host, c.name, mark); err != nil {
+			t.Errorf("%s at %s: %v", mark, time.Now().Format(time.StampMilli), err)
+		} else {
 			c.acknowledged = append(c.acknowledged, mark)
 			c.successes.Add(1)
-		case !wasNew && c.at.leftOld.Load():
-			c.failures++
-		default:
-			t.Errorf("%s at %s: %v", mark, time.Now().Format(time.StampMilli), err)
 		}
 		c.longest = max(c.longest, time.Since(began))
 		time.Sleep(40 * time.Millisecond)
@@ -84,8 +80,7 @@ func (l *load) advance() {
 func (l *load) finish() {
 	l.stop()
 	for _, c := range l.clients {
-		l.t.Logf("%s: %d sessions of at most %v; %d failed while the old release was replaced",
-			c.name, len(c.acknowledged), c.longest.Round(time.Millisecond), c.failures)
+		l.t.Logf("%s: %d sessions of at most %v", c.name, len(c.acknowledged), c.longest.Round(time.Millisecond))
 		for _, m := range l.members {
 			await(l.t, "the marks of "+c.name+" on "+m.name, func() bool { return c.findsAllOn(m) })
 		}

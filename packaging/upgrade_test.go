@@ -10,24 +10,20 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
-	"sync/atomic"
 	"testing"
 )
 
-// oldRelease is the commit that is upgraded from.
-const oldRelease = "8e84b96"
+// oldRelease is the commit of the last release.
+const oldRelease = "6eea31f"
 
 // member is a node of the cluster, on a loopback address of its own.
 type member struct {
 	*container
 	name, host string
-	// While the old release is replaced, leftOld is set and runsNew is not.
-	leftOld, runsNew atomic.Bool
 }
 
 // testUpgrade upgrades three nodes as the manual says, and then installs the new package over
-// itself. Clients of each node write all the while and never try again. They may fail only while
-// the old release, which closes its ports, is replaced on their own node.
+// itself. Clients of each node write all the while and never try again. None may fail.
 func testUpgrade(t *testing.T, packages string) {
 	members := startCluster(t, oldPackage(t), packages)
 	load := startLoad(t, members)
@@ -42,9 +38,7 @@ func testUpgrade(t *testing.T, packages string) {
 	for lines := bufio.NewScanner(said); lines.Scan(); {
 		t.Log(lines.Text())
 		if m := members[lines.Text()]; m != nil {
-			m.leftOld.Store(true)
 			m.restartBy("apt install -y " + debFile)
-			m.runsNew.Store(true)
 			load.advance()
 		}
 	}
@@ -63,10 +57,10 @@ func testUpgrade(t *testing.T, packages string) {
 	load.finish()
 }
 
-// oldPackage returns a directory with a .deb of the old release's binary and service. That release
-// had no packaging of its own. TRIVET_OLD_BINARY saves building it.
+// oldPackage returns a directory with a .deb of the old release's binary and service.
+// TRIVET_OLD_BINARY saves building the binary.
 func oldPackage(t *testing.T) string {
-	r := &release{source: "..", work: t.TempDir(), out: t.TempDir(), version: "0.0.1"}
+	r := &release{source: "..", work: t.TempDir(), out: t.TempDir(), version: "0.7.0"}
 	unit, err := r.run(nil, "git", "show", oldRelease+":"+copied[service])
 	if err != nil {
 		t.Log(err)

@@ -13,7 +13,7 @@ import (
 func TestSlowLink(t *testing.T) {
 	t.Parallel()
 	w := harness.NewNetwork(t, 3)
-	c := harness.StartCluster(t, 3, harness.ClusterOptions{Net: w, Flags: []string{harness.AbsentHeartbeat}}, "ann")
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{Net: w, Flags: []string{"--heartbeat=250ms"}}, "ann")
 	limit := func(rate string) {
 		for i := range c.Nodes {
 			need.Kernel(t, "traffic shaping", w.Limit(i, rate))

@@ -13,27 +13,6 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// earlierCommits returns the commits to upgrade from: the last release, or those in
-// TRIVET_UPGRADE_FROM, where "older" stands for all other releases.
-func earlierCommits(t *testing.T) (commits []string) {
-	last := len(releases) - 1
-	switch from := strings.TrimSpace(os.Getenv("TRIVET_UPGRADE_FROM")); from {
-	case "":
-		commits = []string{releases[last].commit}
-	case "older":
-		for _, r := range releases[:last] {
-			commits = append(commits, r.commit)
-		}
-	default:
-		commits = strings.Fields(from)
-	}
-
-	if len(commits) > 1 && os.Getenv("TRIVET_OLD_BINARY") != "" {
-		t.Fatalf("TRIVET_OLD_BINARY is one binary, but TRIVET_UPGRADE_FROM names %v", commits)
-	}
-	return commits
-}
-
 // earlierSource returns a directory with the source of a commit.
 func earlierSource(t *testing.T, commit string) string {
 	t.Helper()
@@ -49,39 +28,62 @@ func earlierSource(t *testing.T, commit string) string {
 	return dir
 }
 
-// building is locked during a build, so that the next one finds its packages in the cache.
-var building sync.Mutex
+// built has the binaries of earlier commits that this run has built. Its lock is held during a build, so
+// that the next one finds its packages in the cache.
+var built struct {
+	sync.Mutex
+	dir string // TestMain makes and removes it
+}
 
-// earlierBinary builds a commit, unless TRIVET_OLD_BINARY names its binary.
+// earlierBinary returns the binary of a commit. It builds one, unless `make bin/trivet-COMMIT` has
+// done so, or TRIVET_OLD_BINARY names that of the last release.
 func earlierBinary(t *testing.T, commit string) string {
 	t.Helper()
-	if given := os.Getenv("TRIVET_OLD_BINARY"); given != "" {
+	need.FullRun(t)
+	if given := os.Getenv("TRIVET_OLD_BINARY"); given != "" && commit == lastRelease.commit {
 		return given
 	}
 
-	dir := earlierSource(t, commit)
+	bin, err := filepath.Abs("../../bin")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	built.Lock()
+	defer built.Unlock()
+	for _, dir := range []string{bin, built.dir} {
+		if binary, err := exec.LookPath(filepath.Join(dir, "trivet-"+commit)); err == nil {
+			return binary
+		}
+	}
+
+	binary := filepath.Join(built.dir, "trivet-"+commit)
+	buildCommit(t, commit, binary)
+	return binary
+}
+
+// buildCommit uses the Makefile's flags, so that unchanged packages come from the cache.
+func buildCommit(t *testing.T, commit, binary string) {
+	t.Helper()
+	source := earlierSource(t, commit)
 	toolchain, err := need.Command(t, "../earlier/toolchain", commit).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	binary := filepath.Join(dir, "earlier-trivet")
-	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", binary, "./cmd/trivet")
-	build.Dir = dir
+	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false",
+		"-ldflags=-s -w", "-o", binary, "./cmd/trivet")
+	build.Dir = source
 	build.Env = append(build.Environ(), "CGO_ENABLED=0", "GOGC=400", "GOTOOLCHAIN="+strings.TrimSpace(string(toolchain)))
-
-	building.Lock()
-	defer building.Unlock()
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v %s", commit, err, out)
 	}
-	return binary
 }
 
 // version is the output of `trivet version`.
 type version struct {
 	Version string
-	Level   int // 0 for the first release, which prints none
+	Level   int // 0 for 0.0.1, which prints none
 }
 
 func versionOf(t *testing.T, binary string) (v version) {

@@ -1,7 +1,8 @@
-// Package compat tests that what earlier releases stored and promised still works.
+// Package compat tests that what any release stored opens, and that what the last release promised still works.
 package compat
 
 import (
+	"log"
 	"os"
 	"testing"
 
@@ -14,4 +15,13 @@ const (
 	patience = harness.Patience
 )
 
-func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
+func TestMain(m *testing.M) {
+	var err error
+	if built.dir, err = os.MkdirTemp("", "trivet-earlier-"); err != nil {
+		log.Fatal(err)
+	}
+
+	status := harness.Main(m)
+	os.RemoveAll(built.dir)
+	os.Exit(status)
+}

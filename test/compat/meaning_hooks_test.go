@@ -30,7 +30,7 @@ func hookPrograms(t *testing.T, in inputs) (programs []program) {
 			url, events := receiveEvents(t)
 			store := func(s *session) {
 				s.addAccount()
-				s.Command("", "database", "create", s.id, "--dialect", "postgresql")
+				s.Command("", "database", "add", s.id, "--dialect", "postgresql")
 				s.Command("", "database", "grant", s.id, s.address(), "own")
 				s.runScript(s.id, schema)
 

@@ -31,7 +31,7 @@ func importPrograms(t *testing.T, in inputs) (programs []program) {
 		case extension == ".ics":
 			programs = append(programs, personalImport(name, file, "calendar import ACCOUNT", "calendar_event", "summary, starts, ends"))
 		case extension == ".vcf":
-			programs = append(programs, personalImport(name, file, "contact import ACCOUNT", "contact", "name, address, phone, birthday"))
+			programs = append(programs, personalImport(name, file, "addressbook import ACCOUNT", "contact", "name, address, phone, birthday"))
 		case extension == ".mbox":
 			programs = append(programs, personalImport(name, file, "import mbox --account ACCOUNT", "message", "mailbox, subject, size"))
 		case accountsText.MatchString(in[name]):
@@ -59,11 +59,11 @@ func databaseImports(name, file string, flags ...string) (programs []program) {
 
 	for _, dialect := range []string{"auto", "postgresql"} {
 		store := func(s *session) {
-			s.Command("", "database", "create", s.id, "--dialect", dialect)
+			s.Command("", "database", "add", s.id, "--dialect", dialect)
 			load(s, s.id)
 		}
 		run := func(s *session) {
-			s.Command("", "database", "create", s.id+"_new", "--dialect", dialect)
+			s.Command("", "database", "add", s.id+"_new", "--dialect", dialect)
 			load(s, s.id+"_new")
 			load(s, s.id)
 		}

@@ -63,7 +63,7 @@ func sampleMessages(t *testing.T, in inputs) map[string]string {
 // sieveProgram makes a script the active one of an account, which then receives the messages.
 func sieveProgram(name, source string, library, messages map[string]string) program {
 	save := func(s *session) {
-		_, status := s.try(source, "sieve", "put", s.address(), "main", "-", "--activate")
+		_, status := s.try(source, "sieve", "set", s.address(), "main", "-", "--activate")
 		s.observe("save", status)
 	}
 
@@ -71,7 +71,7 @@ func sieveProgram(name, source string, library, messages map[string]string) prog
 		s.addAccount()
 		for included, text := range library {
 			if strings.Contains(source, strconv.Quote(included)) {
-				s.Command(text, "sieve", "put", s.address(), included, "-")
+				s.Command(text, "sieve", "set", s.address(), included, "-")
 			}
 		}
 		save(s)

@@ -76,7 +76,7 @@ func scriptPrograms(name, dialect string, script []statement) []program {
 	usesMail := slices.ContainsFunc(script, func(st statement) bool { return strings.Contains(st.sql, "mail_outbox") })
 	around := func(before, after []statement) program {
 		store := func(s *session) {
-			s.Command("", "database", "create", s.id, "--dialect", dialect)
+			s.Command("", "database", "add", s.id, "--dialect", dialect)
 			if usesMail {
 				s.addAccount()
 				s.Command("", "database", "outbox", s.id, "--send-from", s.address())

@@ -42,33 +42,31 @@ var programKinds = map[string]programKind{
 	"applications": {find: applicationPrograms},
 }
 
-// TestUpgradeKeepsMeaning stores a release's own programs with that release, and compares what they
+// TestUpgradeKeepsMeaning stores the last release's own programs with that release, and compares what they
 // do with and without an upgrade. testdata/meaning/README.md describes the inputs and corrections.
 func TestUpgradeKeepsMeaning(t *testing.T) {
 	need.Long(t, "make meaning")
 	t.Parallel()
 
-	for _, commit := range earlierCommits(t) {
-		old := earlierBinary(t, commit)
-		in := readInputs(t, earlierSource(t, commit))
+	old := earlierBinary(t, lastRelease.commit)
+	in := readInputs(t, earlierSource(t, lastRelease.commit))
 
-		for name, kind := range programKinds {
-			t.Run(name+"-"+commit, func(t *testing.T) {
-				t.Parallel()
-				file := filepath.Join("testdata", "meaning", "corrections", commit, name+".txt")
-				corrections := readCorrections(t, file)
-				programs := kind.find(t, in)
+	for name, kind := range programKinds {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			file := filepath.Join("testdata", "meaning", "corrections", lastRelease.commit, name+".txt")
+			corrections := readCorrections(t, file)
+			programs := kind.find(t, in)
 
-				data := storePrograms(t, kind.node(t, old), programs)
-				before := runPrograms(t, kind.node(t, old), data, programs)
-				after := runPrograms(t, kind.node(t, harness.Binary), data, programs)
-				t.Logf("%d programs, %d answers", len(programs), len(before))
+			data := storePrograms(t, kind.node(t, old), programs)
+			before := runPrograms(t, kind.node(t, old), data, programs)
+			after := runPrograms(t, kind.node(t, harness.Binary), data, programs)
+			t.Logf("%d programs, %d answers", len(programs), len(before))
 
-				for _, problem := range unexplained(before, after, corrections) {
-					t.Errorf("%s: %s", file, problem)
-				}
-			})
-		}
+			for _, problem := range unexplained(before, after, corrections) {
+				t.Errorf("%s: %s", file, problem)
+			}
+		})
 	}
 }
 

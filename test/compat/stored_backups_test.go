@@ -7,7 +7,7 @@ func storeBackups(n *harness.Node) {
 	to := n.T.TempDir()
 	n.BackUp(to)
 	n.Command("", "backup", "verify", to)
-	n.Command("", "backup", "drill", to)
+	n.Command("", "backup", "restore-test", to)
 }
 
 func findBackups(n *harness.Node) {

@@ -11,6 +11,8 @@ import (
 const (
 	challenger = "wary@" + domain
 	stranger   = "omar@cafe.example"
+
+	withoutEnvelopes = "d10c326" // the last release that stored no envelope with challenged mail
 )
 
 func strangersResolver(t *testing.T) []string {
@@ -24,7 +26,7 @@ func addChallenger(n *harness.Node) {
 
 	script := harness.SiteFiles{"main": `require ["fileinto", "mailbox", "reject", "vacation"];
 		if header :is "subject" "rejected" { reject "No."; } else { vacation "Away."; fileinto :create "Orders"; }`}
-	n.Command("", "sieve", "put", challenger, "main", filepath.Join(script.Folder(n.T), "main"), "--activate")
+	n.Command("", "sieve", "set", challenger, "main", filepath.Join(script.Folder(n.T), "main"), "--activate")
 }
 
 // storeChallenge stores a challenged message with its envelope, and its release.
@@ -39,38 +41,27 @@ func findChallenge(n *harness.Node) {
 	}
 }
 
-// TestChallengesOfLastRelease answers challenges while a node of 0.6.0 is left, and after the upgrade.
-func TestChallengesOfLastRelease(t *testing.T) {
+// TestChallengesWithoutEnvelope answers, after an upgrade, challenges that 0.6.0 stored without their envelopes.
+func TestChallengesWithoutEnvelope(t *testing.T) {
 	t.Parallel()
-	c := harness.StartCluster(t, 3, harness.ClusterOptions{Binary: earlierBinary(t, "d10c326"),
-		Flags: strangersResolver(t), More: []string{"https"}})
-	upgraded, old := c.Nodes[0], c.Nodes[2]
-	addChallenger(old)
-	c.Settle()
+	n := harness.StartCluster(t, 1, harness.ClusterOptions{Binary: earlierBinary(t, withoutEnvelopes),
+		Flags: strangersResolver(t), More: []string{"https"}}).Nodes[0]
+	addChallenger(n)
 
-	beside := old.Challenged("a@cafe.example", "beside", "", challenger)
-	after := old.Challenged("b@cafe.example", "after", "", challenger)
-	old.Challenged("b@cafe.example", "rejected", "", challenger)
+	before := n.Challenged("a@cafe.example", "before", "", challenger)
+	n.MustAnswer(before)
+	after := n.Challenged("b@cafe.example", "after", "", challenger)
+	n.Challenged("b@cafe.example", "rejected", "", challenger)
 
-	upgrade := func(n *harness.Node) { n.Binary = "" }
-	c.Restart(c.Nodes[:1], upgrade)
-	upgraded.MustAnswer(beside)
-	link := upgraded.Challenged("c@cafe.example", "new", "", challenger)
-	c.Settle()
-	old.MustAnswer(link)
-	old.MustAnswer(beside)
+	upgradeInPlace(n)
+	n.MustAnswer(before)
+	n.MustAnswer(after)
 
-	c.Restart(c.Nodes[1:], upgrade)
-	awaitNewestLevel(c)
-	old.MustAnswer(beside)
-	old.MustAnswer(after)
-	c.Settle()
-
-	if inbox, filed := old.MailboxSize("wary", "INBOX"), old.MailboxSize("wary", "Orders"); inbox != 3 || filed != 1 {
-		t.Errorf("the inbox has %d messages and Orders %d, want 3 and 1", inbox, filed)
+	if inbox, filed := n.MailboxSize("wary", "INBOX"), n.MailboxSize("wary", "Orders"); inbox != 2 || filed != 1 {
+		t.Errorf("the inbox has %d messages and Orders %d, want 2 and 1", inbox, filed)
 	}
-	if traces := old.Outcome("trace", "b@cafe.example"); strings.Contains(traces, `"kind":"queued"`) {
+	if traces := n.Outcome("trace", "b@cafe.example"); strings.Contains(traces, `"kind":"queued"`) {
 		t.Errorf("the sender of a copy without an envelope was written to: %s", traces)
 	}
-	c.Agree()
+	n.Verify()
 }

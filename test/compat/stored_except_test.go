@@ -2,7 +2,6 @@ package compat
 
 import (
 	"fmt"
-	"testing"
 
 	"trivet/test/internal/harness"
 )
@@ -25,27 +24,4 @@ func findExcept(n *harness.Node) {
 	v.Get(site+"/open/a.txt").Is(200, "Open")
 	v.Get(site + "/open/b.txt").Is(403)
 	v.Get(site + "/disk/env").Is(200)
-}
-
-// TestExceptWaitsForAllNodes refuses the rules that a node of 0.6.0 cannot read, as long as one is left.
-func TestExceptWaitsForAllNodes(t *testing.T) {
-	t.Parallel()
-	c := harness.StartCluster(t, 3, harness.ClusterOptions{Binary: earlierBinary(t, "d10c326")})
-	upgrade := func(n *harness.Node) { n.Binary = "" }
-	c.Restart(c.Nodes[:1], upgrade)
-	n := c.Nodes[0]
-	n.Command("", "site", "add", "club", "--host", harness.SiteHost)
-
-	for _, rule := range []string{`deny = true, except = ["/a"]`, `deny = true, except = []`, fmt.Sprintf("root = %q", storedRoot)} {
-		folder := harness.SiteFiles{"site.toml": "rule = [{" + rule + "}]"}.Folder(t)
-		harness.SiteRefused(n, "feature level 20", "site", "deploy", "club", folder)
-		harness.SiteRefused(n, "feature level 20", "site", "configure", "club", "--rules", folder+"/site.toml")
-		harness.SiteRefused(n, "feature level 20", "site", "add", "b", "--host", "b.example", "--rules", folder+"/site.toml")
-	}
-
-	c.Restart(c.Nodes[1:], upgrade)
-	awaitNewestLevel(c)
-	storeExcept(n)
-	c.Settle()
-	findExcept(c.Nodes[2])
 }

@@ -4,7 +4,7 @@ import "trivet/test/internal/harness"
 
 // storeGIN leaves GIN indexes of each kind, whose keys later releases must compute alike.
 func storeGIN(n *harness.Node) {
-	n.Command("", "database", "create", "tagged", "--dialect", "postgresql")
+	n.Command("", "database", "add", "tagged", "--dialect", "postgresql")
 	n.Command("", "sql", "-d", "tagged", "-c", `CREATE TABLE t (name text, doc jsonb, tags text[], words tsvector);
 		CREATE INDEX ON t USING gin (doc, tags, words);
 		INSERT INTO t VALUES ('stored', '{"a": {"b": [1.5, "x"]}}', '{red,7}', 'cat')`)

@@ -4,7 +4,7 @@ import "trivet/test/internal/harness"
 
 // storeHstore leaves a database with a column of the type hstore, and an index on one of its keys.
 func storeHstore(n *harness.Node) {
-	n.Command("", "database", "create", "pairs", "--dialect", "postgresql")
+	n.Command("", "database", "add", "pairs", "--dialect", "postgresql")
 	n.Command("", "sql", "-d", "pairs", "-c", `CREATE EXTENSION hstore;
 		CREATE TABLE item (tags hstore);
 		CREATE INDEX ON item ((tags -> 'size'));

@@ -21,5 +21,5 @@ func findNotes(n *harness.Node) {
 	o.Run("trace clerk@"+domain, "in a daily notice")
 
 	o.IMAP("admin@"+domain, password, "SELECT Junk", `STORE 1:* +FLAGS (\Deleted)`, "EXPUNGE")
-	o.Until("spam held list", "[]")
+	o.Until("spam quarantine list", "[]")
 }

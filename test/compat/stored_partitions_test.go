@@ -4,7 +4,7 @@ import "trivet/test/internal/harness"
 
 // storePartitions leaves a database with partitions, a deferrable key and an aggregate.
 func storePartitions(n *harness.Node) {
-	n.Command("", "database", "create", "parts", "--dialect", "postgresql")
+	n.Command("", "database", "add", "parts", "--dialect", "postgresql")
 	n.Command("", "sql", "-d", "parts", "-c", `CREATE TABLE t (n int) PARTITION BY RANGE (n);
 		CREATE TABLE low PARTITION OF t (UNIQUE (n)) FOR VALUES FROM (0) TO (100);
 		CREATE TABLE high PARTITION OF t DEFAULT;

@@ -4,7 +4,7 @@ import "trivet/test/internal/harness"
 
 // storeSchemas leaves a database with objects of equal names in two schemas.
 func storeSchemas(n *harness.Node) {
-	n.Command("", "database", "create", "tenants", "--dialect", "postgresql")
+	n.Command("", "database", "add", "tenants", "--dialect", "postgresql")
 	n.Command("", "sql", "-d", "tenants", "-c", `CREATE TABLE t AS SELECT 'common' AS place;
 		CREATE SCHEMA "Ann"; SET search_path = "Ann"; CREATE TYPE place AS ENUM ('own');
 		CREATE FUNCTION home() RETURNS place RETURN 'own'::place;

@@ -152,7 +152,7 @@ func storeLevel9(n *harness.Node) {
 	n.Command("", "fetch", "set", "admin@"+domain, n.FirstSource(), "--paused")
 	script := harness.SiteFiles{"main": `require ["duplicate", "fileinto", "mailbox"];
 		if allof (address :domain "from" "elsewhere.example", not duplicate) { fileinto :create "Kept"; }`}
-	n.Command("", "sieve", "put", "admin@"+domain, "main", filepath.Join(script.Folder(n.T), "main"), "--activate")
+	n.Command("", "sieve", "set", "admin@"+domain, "main", filepath.Join(script.Folder(n.T), "main"), "--activate")
 	harness.SendAll(n.T, n.At("smtp"), 1, []harness.Mail{harness.NewMail(1, 3000, "admin@"+domain)})
 	n.Command("", "sso", "oauth", "on")
 	harness.Office{Node: n}.OAuthApp("ann@"+domain, "_open").LogIn("mail", "laptop")
@@ -174,7 +174,7 @@ func findLevel9(n *harness.Node) {
 var storedCollections = map[string]string{
 	"calendar": "BEGIN:VCALENDAR\nVERSION:2.0\nBEGIN:VEVENT\nUID:a\nDTSTAMP:20260101T000000Z\n" +
 		"DTSTART:20260105T090000Z\nRRULE:FREQ=WEEKLY\nSUMMARY:Kept\nEND:VEVENT\nEND:VCALENDAR\n",
-	"contact": "BEGIN:VCARD\nVERSION:3.0\nUID:b\nFN:Kept\nEND:VCARD\n",
+	"addressbook": "BEGIN:VCARD\nVERSION:3.0\nUID:b\nFN:Kept\nEND:VCARD\n",
 }
 
 func storeLevel6(n *harness.Node) {
@@ -215,9 +215,9 @@ func findLevel6(n *harness.Node) {
 // storeState fills a node and packs what is left when it is killed.
 func storeState(t *testing.T, file string) {
 	n := harness.NewNode(t, "ann")
-	n.Command("", "database", "create", "shop")
+	n.Command("", "database", "add", "shop")
 	n.MustSQL("CREATE TABLE t (a)", "INSERT INTO t VALUES (1)")
-	n.Command("", "database", "create", "broken")
+	n.Command("", "database", "add", "broken")
 	n.Command("", "sql", "-d", "broken", "-c", "CREATE TABLE t (a)")
 	n.Stop()
 	n.Env = []string{"TRIVET_FAILPOINT=storage.database.apply=eio@1-2"}

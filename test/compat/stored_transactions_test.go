@@ -4,7 +4,7 @@ import "trivet/test/internal/harness"
 
 // storeTransactions leaves a database with snapshot isolation, and an upload in the log.
 func storeTransactions(n *harness.Node) {
-	n.Command("", "database", "create", "bulk", "--dialect", "postgresql")
+	n.Command("", "database", "add", "bulk", "--dialect", "postgresql")
 	n.Command("", "sql", "-d", "bulk", "-c",
 		"CREATE TABLE t AS SELECT i, repeat('x', 100000) AS s FROM generate_series(1, 90) i")
 }

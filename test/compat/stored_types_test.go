@@ -4,7 +4,7 @@ import "trivet/test/internal/harness"
 
 // storeTypes leaves composite values and bit strings, with indexes on them.
 func storeTypes(n *harness.Node) {
-	n.Command("", "database", "create", "priced", "--dialect", "postgresql")
+	n.Command("", "database", "add", "priced", "--dialect", "postgresql")
 	n.Command("", "sql", "-d", "priced", "-c", `CREATE TYPE price AS (currency char(3), amount numeric);
 		CREATE TABLE t (cost price UNIQUE CHECK ((cost).amount > 0), mask bit(4) UNIQUE);
 		INSERT INTO t VALUES (('EUR', 10), B'0001'), (('EUR', 9.50), B'0010')`)

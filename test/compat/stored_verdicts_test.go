@@ -15,5 +15,5 @@ var heldMail = harness.NewMail(14, 3000, "moved@"+domain)
 func findHeld(n *harness.Node) {
 	o := harness.Office{Node: n}
 	o.Run("spam sender list", "pest@far.example", "!elsewhere.example")
-	o.Run("spam held list", heldMail.Token, "after@far.example")
+	o.Run("spam quarantine list", heldMail.Token, "after@far.example")
 }

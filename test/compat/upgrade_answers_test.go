@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
 
@@ -53,7 +52,7 @@ func wantLines(t *testing.T, got []string, want ...string) {
 
 // defineDatabase gives ann a database that is named after its dialect.
 func defineDatabase(n *harness.Node, dialect, sql string) {
-	n.Command("", "database", "create", dialect, "--dialect", dialect, "--owner", "ann@"+domain)
+	n.Command("", "database", "add", dialect, "--dialect", dialect, "--owner", "ann@"+domain)
 	n.Command("", "sql", "-d", dialect, "-c", sql)
 }
 
@@ -68,31 +67,9 @@ const differingViews = `CREATE TABLE t (a text); INSERT INTO t VALUES ('s3cret')
 	CREATE VIEW unsorted AS SELECT CASE WHEN is_old THEN n ELSE 3 - n END AS n FROM release, generate_series(1, 2) n;
 	CREATE SCHEMA other; CREATE MATERIALIZED VIEW other.kept AS SELECT is_old FROM release`
 
-// The feature levels of earlier releases.
-const (
-	dialectsLevel     = 10 // the first whose databases have a dialect
-	partitionsLevel   = 12 // the first with partitions and several schemas
-	narrowViewsLevel  = 16 // attachment lacks the column readable
-	noComparisonLevel = 18 // the last whose check compares no answers
-)
-
 func checkComparesAnswers(t *testing.T, old string) {
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{Binary: old}, "ann")
 	n, release := c.Nodes[2], versionOf(t, old)
-	n.Wait("at the level of the old release", func() bool {
-		s, err := n.Status()
-		return err == nil && s.Level >= release.Level
-	})
-
-	if release.Level < narrowViewsLevel {
-		n.Command("", "database", "create", "shop")
-		n.Command("", "sql", "-d", "shop", "-c", "CREATE VIEW v AS SELECT 1 AS a")
-		n.Binary = ""
-		if got := compareAnswers(n, "--old", old); got.Compared+len(got.NotCompared) != 1 {
-			t.Errorf("got %+v, want the view compared, or the reason why not", got)
-		}
-		return
-	}
 
 	defineDatabase(n, "postgresql", fmt.Sprintf(differingViews, release.Version))
 	n.Command("", "schedule", "set", "ann@"+domain, "mail", "Files", "--cron=@yearly", "--sql=SELECT * FROM attachment")
@@ -102,18 +79,8 @@ func checkComparesAnswers(t *testing.T, old string) {
 	want := []string{"view release gives other rows", "view dated gives other rows", "view mine gives other rows",
 		"view breaks fails only in the new release, with SQLSTATE 22P02", "view sorted gives the same rows in another order",
 		"REFRESH of materialized view other.kept gives other rows", `scheduled query "Tokyo" of ann@.* gives other rows`}
-	if release.Level == narrowViewsLevel {
-		want = append(want, `scheduled query "Files" of ann@.* gains columns \(readable\)`)
-	}
 
 	got := compareAnswers(n)
-	if release.Level <= noComparisonLevel {
-		_, command, _ := strings.Cut(strings.Join(got.Changes, "\n"), "run: ")
-		out, err := need.Command(t, "sh", "-c", command+" --json").Output()
-		if err != nil || json.Unmarshal(out, &got) != nil {
-			t.Fatalf("the command in %q: %v: %s", got.Changes, err, out)
-		}
-	}
 	wantLines(t, got.Changes, want...)
 	wantLines(t, got.NotCompared)
 

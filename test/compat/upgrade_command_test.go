@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,9 +16,9 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// beginUpgrade runs `trivet upgrade` of the new release. next returns each node that it wants
-// upgraded, finish the file with the way back.
-func beginUpgrade(c *harness.Cluster) (next func() *harness.Node, finish func() string) {
+// beginUpgrade runs `trivet upgrade` of the binary tool. next returns each node that it wants
+// upgraded, finish the file with the steps of a downgrade.
+func beginUpgrade(c *harness.Cluster, tool string) (next func() *harness.Node, finish func() string) {
 	named := map[string]*harness.Node{}
 	for _, n := range c.Nodes {
 		s, err := n.Status()
@@ -28,8 +27,7 @@ func beginUpgrade(c *harness.Cluster) (next func() *harness.Node, finish func() 
 		}
 		named["next "+s.Node] = n
 	}
-	tool := &harness.Node{}
-	cmd := tool.Exec(c.T.Context(), "upgrade", tool.Program(), "--run", "echo next $TRIVET_NODE",
+	cmd := (&harness.Node{Binary: tool}).Exec(c.T.Context(), "upgrade", harness.Binary, "--run", "echo next $TRIVET_NODE",
 		"--timeout", "2m", "--json", "--data", c.Nodes[0].Data)
 	var out bytes.Buffer
 	cmd.Stdout = &out
@@ -78,7 +76,7 @@ func TestUpgradeCheck(t *testing.T) {
 	t.Parallel()
 	n := harness.NewNode(t, "ann")
 	harness.SendAll(t, n.At("smtp"), 1, harness.MailsTo("ann", 3, 1000))
-	n.Command("", "database", "create", "shop")
+	n.Command("", "database", "add", "shop")
 	out := string(n.Command("", "upgrade", "--check", n.Program()))
 	if !strings.Contains(out, `"messages":3,`) || !strings.Contains(out, `"databases":1,`) {
 		t.Errorf("it finds %s", out)
@@ -105,29 +103,6 @@ func TestUpgradeCheck(t *testing.T) {
 	}
 	if left, _ := filepath.Glob(filepath.Join(n.Data, "upgrade-*")); left != nil {
 		t.Errorf("copies are left: %v", left)
-	}
-}
-
-// checkNamesAffectedData goes through the command, whose trial restore raises the feature level.
-func checkNamesAffectedData(t *testing.T, old string) {
-	const info, eve = "info@" + domain, "eve@" + domain
-	n := harness.StartCluster(t, 1, harness.ClusterOptions{Binary: old}, "info", "eve").Nodes[0]
-	n.Command("", "ban", "add", "203.0.113.0/24")
-	n.Command("", "group", "add", "board@"+domain, info)
-	n.Command("", "forward", "add", info, eve)
-
-	status, err := n.Status()
-	if err != nil {
-		t.Fatal(err)
-	}
-	affected := status.Level <= narrowViewsLevel // both meanings changed after 0.4.0
-
-	n.Binary = ""
-	got := string(n.Command("", "upgrade", "--check", n.Program()))
-	for _, text := range []string{"203.0.113.0/24", "the forward of " + info} {
-		if strings.Contains(got, text) != affected {
-			t.Errorf("got %s; want a line with %q: %t", got, text, affected)
-		}
 	}
 }
 
@@ -162,20 +137,7 @@ func checkIsQuietAboutWhatStays(t *testing.T, old string) {
 	const broken = `CREATE TABLE t (a); CREATE TABLE gone (a); CREATE VIEW broken AS SELECT * FROM gone;
 		CREATE TRIGGER copy AFTER INSERT ON t BEGIN DELETE FROM gone; END; DROP TABLE gone`
 
-	level := versionOf(t, old).Level
-	if level >= dialectsLevel {
-		defineDatabase(n, "sqlite", broken)
-	} else {
-		n.Command("", "database", "create", "shop")
-		n.Command("", "sql", "-d", "shop", "-c", broken)
-	}
-
-	if level <= narrowViewsLevel {
-		n.Binary = "" // such a release cannot list what fails in it, and other corrections concern its tables
-		harness.Office{Node: n}.Run("upgrade --check "+harness.Binary, "!would fail")
-		return
-	}
-
+	defineDatabase(n, "sqlite", broken)
 	n.Command("", "backup", "schedule", t.TempDir(), "--plain")
 	if out, err := n.Exec(t.Context(), "sendmail", "--data", n.Data, "ann@"+domain).CombinedOutput(); err != nil {
 		t.Fatalf("sendmail: %v: %s", err, out)
@@ -186,13 +148,12 @@ func checkIsQuietAboutWhatStays(t *testing.T, old string) {
 		CREATE MATERIALIZED VIEW totals AS SELECT a, b, count(*) FROM t GROUP BY ROLLUP (a, b);
 		CREATE TABLE bill (id int, note text); CREATE FUNCTION owed() RETURNS SETOF bill LANGUAGE sql STABLE AS 'SELECT * FROM bill';
 		CREATE VIEW listed AS SELECT * FROM owed(); ALTER TABLE bill RENAME note TO remark`)
-	isAdvice := func(line string) bool { return strings.Contains(line, "does not compare the answers") }
-	wantLines(t, slices.DeleteFunc(compareAnswers(n).Changes, isAdvice))
+	wantLines(t, compareAnswers(n).Changes)
 
 	n.Command("", "sql", "-d", "postgresql", "-c", "CREATE FUNCTION broken() RETURNS void LANGUAGE plpgsql AS 'BEGIN DELETE FROM gone; END'")
 	n.Binary = ""
 	wantLines(t, compareAnswers(n).Changes)
 
-	upgradeInPlace(n) // the view that the old release has broken can be mended
+	upgradeInPlace(n) // 0.6.0 has broken the view, which can be mended
 	n.Command("", "sql", "-d", "postgresql", "-c", "ALTER TABLE bill RENAME remark TO note; ALTER TABLE bill RENAME note TO remark; SELECT note FROM listed")
 }

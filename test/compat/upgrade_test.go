@@ -2,9 +2,7 @@ package compat
 
 import (
 	"fmt"
-	"sync"
 	"testing"
-	"time"
 
 	"trivet/test/internal/harness"
 )
@@ -12,26 +10,16 @@ import (
 // newestLevel is storage.Level.
 const newestLevel = 20
 
-// TestUpgrade runs nodes of an earlier release beside nodes of this one.
+// TestUpgrade runs nodes of the last release beside nodes of this one.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, commit := range earlierCommits(t) {
-		t.Run(commit, func(t *testing.T) {
-			t.Parallel()
-			upgradeFrom(t, earlierBinary(t, commit))
-		})
-	}
-}
+	old := earlierBinary(t, lastRelease.commit)
 
-func upgradeFrom(t *testing.T, old string) {
 	t.Run("mixed", func(t *testing.T) { mixedCluster(t, old) })
-	t.Run("rolling", func(t *testing.T) { rollingUpgrade(t, old) })
-	t.Run("check", func(t *testing.T) { checkNamesAffectedData(t, old) })
+	t.Run("rolling, by the old binary", func(t *testing.T) { rollingUpgrade(t, old, old) })
+	t.Run("rolling, by the new binary", func(t *testing.T) { rollingUpgrade(t, old, harness.Binary) })
 	t.Run("schedule", func(t *testing.T) { scheduleSurvivesTheWayBack(t, old) })
 	t.Run("quiet", func(t *testing.T) { checkIsQuietAboutWhatStays(t, old) })
-	if versionOf(t, old).Level >= partitionsLevel { // earlier releases cannot run zonedDefinitions
-		t.Run("zones", func(t *testing.T) { remediesForChangedZonesWork(t, old) })
-	}
 	t.Run("answers", func(t *testing.T) { checkComparesAnswers(t, old) })
 	t.Run("truncated log", func(t *testing.T) {
 		c := harness.StartCluster(t, 3, harness.ClusterOptions{Binary: old}, "ann")
@@ -39,6 +27,16 @@ func upgradeFrom(t *testing.T, old string) {
 		n.Start()
 		c.CheckTruncated(n, mails, "")
 	})
+}
+
+// TestUpgradeCheckOfEarlierSQL checks the databases of a single node of 0.6.0, which took the rules of
+// time zones from its machine, and did not record what a view reads from a function.
+func TestUpgradeCheckOfEarlierSQL(t *testing.T) {
+	t.Parallel()
+	old := earlierBinary(t, "d10c326")
+
+	t.Run("quiet", func(t *testing.T) { checkIsQuietAboutWhatStays(t, old) })
+	t.Run("zones", func(t *testing.T) { remediesForChangedZonesWork(t, old) })
 }
 
 // mixedCluster has a new node join two old ones. Under a leader of either release every node
@@ -74,69 +72,49 @@ func mixedCluster(t *testing.T, old string) {
 			t.Errorf("node %d counts %s rows", i, got)
 		}
 	}
-	mixedWorkers(c)
-	mixedAccess(c)
 	// Checksums compare only within one schema, so the new release opens what the old one applied.
 	c.Restart(c.Nodes[:2], func(n *harness.Node) { n.Binary = "" })
 	c.Agree()
 }
 
-// rollingUpgrade replaces the binary of three nodes, as `trivet upgrade` tells it to,
-// while mail comes in at all of them. Nothing is lost, and what only the new
-// release knows can be used once all three run it, and not before.
-func rollingUpgrade(t *testing.T, old string) {
-	c := harness.StartCluster(t, 3, harness.ClusterOptions{Binary: old}, "ann", "bob")
-	before := 0
-	c.Nodes[0].Wait("at the level of the old release", func() bool {
-		s, err := c.Nodes[0].Status()
-		before = s.Level
-		return err == nil && before >= 2
-	})
-	if before == newestLevel {
-		t.Logf("both releases have level %d; make upgrades tests a level that rises during an upgrade", before)
+// rollingUpgrade replaces the binary of three nodes, as `trivet upgrade` of the binary tool tells it to,
+// while clients write at all of them. No write is refused or lost, and the feature level rises only
+// once all three run the new release.
+func rollingUpgrade(t *testing.T, old, tool string) {
+	c := startOldCluster(t, old)
+	load := startLoad(c, c.Nodes, allWriters...)
+
+	oldLevel := versionOf(t, old).Level
+	next, finish := beginUpgrade(c, tool)
+	for upgraded := range c.Nodes {
+		n := next()
+		if level := statusOf(n).Level; level != oldLevel {
+			t.Errorf("with %d of 3 nodes upgraded the level is %d, want %d", upgraded, level, oldLevel)
+		}
+
+		load.avoiding(n, func() { upgradeInPlace(n) })
+		load.advance(10)
 	}
 
-	stop := make(chan struct{})
-	var wg sync.WaitGroup
-	sent := &harness.SentMails{}
-	for worker := range 3 {
-		wg.Go(func() {
-			c.KeepSending(worker, []string{"ann", "bob"}, sent, 10*time.Millisecond, stop)
-		})
-	}
-	next, finish := beginUpgrade(c)
-	for i := range c.Nodes {
-		n := next()
-		n.Stop()
-		n.Binary = ""
-		n.Start()
-		acknowledged := len(sent.All())
-		n.Wait("taking mail beside the others", func() bool {
-			return len(sent.All()) > acknowledged+50
-		})
-		s, err := n.Status()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if i < 2 && s.Level != before {
-			t.Errorf("with %d of 3 nodes upgraded the level went from %d to %d", i+1, before, s.Level)
-		}
-	}
 	checkWayBack(t, old, finish())
-	close(stop)
-	wg.Wait()
 	awaitNewestLevel(c)
-	c.Settle()
-	mails := sent.All()
-	for _, n := range c.Nodes {
-		n.CheckInbox("ann", mails)
-		n.CheckInbox("bob", mails)
+	load.finish()
+}
+
+// startOldCluster starts three nodes of the binary old, with the account and the table of [startLoad].
+func startOldCluster(t *testing.T, old string) *harness.Cluster {
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{Binary: old})
+	prepareForLoad(c)
+	return c
+}
+
+func statusOf(n *harness.Node) harness.ClusterStatus {
+	n.T.Helper()
+	s, err := n.Status()
+	if err != nil {
+		n.T.Fatal(err)
 	}
-	c.Agree()
-	t.Logf("%d messages", len(mails))
-	if len(mails) == 0 {
-		t.Error("no mail came in")
-	}
+	return s
 }
 
 func awaitNewestLevel(c *harness.Cluster) {

@@ -1,25 +1,13 @@
 package compat
 
-import (
-	"trivet/internal/pgsql/correction"
-	"trivet/internal/pgsql/dialect"
-	"trivet/test/internal/harness"
-)
+import "trivet/test/internal/harness"
 
-// mixedTransactions runs transactions through an old and the new node that two new ones would handle
-// in another way: one that spills to disk, a slow write, REPEATABLE READ and an advisory lock.
+// mixedTransactions runs transactions through an old and the new node: one that spills to disk, a slow
+// write, REPEATABLE READ and an advisory lock.
 func mixedTransactions(c *harness.Cluster, name string) {
-	const firstWithDialects = 10 // of the released feature levels
 	newer := c.Nodes[2]
 	newer.MustSQL("CREATE TABLE " + name + " AS SELECT zeroblob(9000000)")
-	status, err := newer.Status()
-	if err != nil {
-		c.T.Fatal(err)
-	}
-	if status.Level < firstWithDialects {
-		return
-	}
-	newer.Command("", "database", "create", name, "--dialect", "postgresql")
+	newer.Command("", "database", "add", name, "--dialect", "postgresql")
 	newer.Command("", "sql", "-d", name, "-c", "CREATE TABLE t (n int)")
 	c.Settle()
 	for _, n := range c.Nodes[1:] {
@@ -32,12 +20,7 @@ func mixedTransactions(c *harness.Cluster, name string) {
 		}
 	}
 	harness.WantAll(c.T, newer.Outcome("sql", "-d", name, "-c", "SELECT sum(n) FROM t"), "40022")
-
-	want := "serializable"
-	if status.Level >= dialect.SnapshotLevel {
-		want = "snapshot"
-	}
-	wantIsolation(newer, name, want)
+	wantIsolation(newer, name, "snapshot")
 
 	mixedDefinitions(c, name)
 }
@@ -56,19 +39,9 @@ func mixedDefinitions(c *harness.Cluster, database string) {
 		UPDATE note SET (n, doc) = (SELECT n, doc) WHERE notes() > 0;
 		SELECT place || '=' || sum(n) FROM mine GROUP BY place`
 
-	status, err := c.Nodes[2].Status()
-	if err != nil {
-		c.T.Fatal(err)
-	}
-
-	want := database + ".public=7"
-	if status.Level >= correction.Level { // the corrected index tells über from ü, as PostgreSQL does
-		want = database + ".public=16"
-	}
-
 	c.Nodes[2].Command("", "sql", "-d", database, "-c", define)
 	for _, n := range c.Nodes[1:] {
 		c.Settle()
-		harness.WantAll(c.T, n.Outcome("sql", "-d", database, "-c", use), want)
+		harness.WantAll(c.T, n.Outcome("sql", "-d", database, "-c", use), database+".public=16")
 	}
 }

@@ -111,7 +111,7 @@ func upgradeInPlace(n *harness.Node) {
 }
 
 func createAndConnect(n *harness.Node, database string) *pgconn.PgConn {
-	n.Command("", "database", "create", database, "--dialect", "postgresql")
+	n.Command("", "database", "add", database, "--dialect", "postgresql")
 	return connectTo(n, database)
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"trivet/internal/testkit/freeport"
-	"trivet/raft"
 	"trivet/test/powercut"
 )
 
@@ -51,9 +50,6 @@ func NewCluster(t testing.TB, size int, accounts ...string) *Cluster {
 	t.Helper()
 	return StartCluster(t, size, ClusterOptions{}, accounts...)
 }
-
-// AbsentHeartbeat is a flag for the timing of a cluster whose node.toml has no heartbeat, as from an earlier release.
-var AbsentHeartbeat = "--heartbeat=" + raft.DefaultHeartbeat.String()
 
 // ClusterOptions are what a test may want of its nodes beside the usual.
 type ClusterOptions struct {
@@ -260,14 +256,10 @@ func (c *Cluster) Restart(nodes []*Node, meanwhile func(*Node)) {
 	c.Settle()
 }
 
-// CreateDatabase makes a database, once the nodes have agreed that all of them
-// know databases, and waits until each has it.
+// CreateDatabase makes a database, and waits until each node has it.
 func (c *Cluster) CreateDatabase(name string) {
 	c.T.Helper()
-	c.Nodes[0].Wait("able to create a database", func() bool {
-		_, err := c.Nodes[0].Try("", "database", "add", name)
-		return err == nil
-	})
+	c.Nodes[0].Command("", "database", "add", name)
 	c.Settle()
 }
 

@@ -52,8 +52,8 @@ func NewTormented(t *testing.T, long time.Duration) (c *Cluster, clocks []string
 			"--log-snapshot", "4MiB", "--pack-size", "16MiB", "--housekeeping", "1s",
 			"--queue-lease", "10s"}, // a lease whose answer was lost must expire within the test
 	}
-	if os.Getenv("TRIVET_NEMESIS_HEARTBEAT") == "absent" {
-		o.Flags = append(o.Flags, AbsentHeartbeat)
+	if heartbeat := os.Getenv("TRIVET_NEMESIS_HEARTBEAT"); heartbeat != "" {
+		o.Flags = append(o.Flags, "--heartbeat="+heartbeat)
 	}
 	if Possible(t, "network faults", func(t *testing.T) {
 		need.Kernel(t, "traffic shaping", NewNetwork(t, 1).thin(0))

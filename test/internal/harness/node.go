@@ -21,7 +21,6 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/base/timing"
 	"trivet/internal/feature/encryption"
 	"trivet/internal/testkit/freeport"
 	"trivet/internal/testkit/need"
@@ -77,8 +76,8 @@ func (n *Node) setupFlags() []string {
 	if n.KeyFile != "" {
 		flags = append(flags, "--encryption-key-file", n.KeyFile)
 	}
-	if n.Binary != "" && n.Listen["cluster"] != "" { // an earlier release writes none, and other tests stall its process
-		flags = append(flags, "--heartbeat", timing.NewHeartbeat.String())
+	if n.Binary != "" && n.Listen["cluster"] != "" { // before 0.7.0 it would be 250 ms, and other tests stall the process
+		flags = append(flags, "--heartbeat", "1s")
 	}
 	if n.relay != "" {
 		flags = append(flags, "--cluster-address", n.relay)
