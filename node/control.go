@@ -49,6 +49,9 @@ func (n *Node) controlRoutes() http.Handler {
 		n.journal.NoteChange(journal.OperatorName, operation, subject, err)
 	}))
 
+	mux.HandleFunc("POST /"+control.OpRelease, func(w http.ResponseWriter, _ *http.Request) {
+		control.Respond(w, control.Release{Version: n.Version, Level: storage.Level}, nil)
+	})
 	mux.HandleFunc(control.PathSQL, n.upgradeToSQL)
 	mux.HandleFunc(control.PathMailboxes, n.upgradeToIMAP)
 	for _, f := range n.features {

@@ -70,6 +70,7 @@ type Node struct {
 	parts
 	servers
 	features    []feature.Part
+	hold        hold
 	jobsStarted atomic.Bool // by Serve
 	unlock      func()      // unlocks the data directory
 	resumed     bool        // the listeners were inherited, so clients may be waiting
@@ -171,6 +172,9 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 	if err := openKey(ctx, o.Dir, o.Settings); err != nil {
 		return nil, err
 	}
+	if err := cluster.RefuseOldMembers(ctx, o.Dir, string(o.Settings.Node)); err != nil {
+		return nil, err
+	}
 
 	noteCrash(o, clock.New()())
 	if err := finishRecovery(ctx, o.Dir, o.Settings, o.Log); err != nil {
@@ -205,6 +209,10 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 		return nil, err
 	}
 
+	if err := cluster.NoteMigrated(o.Dir); err != nil { // a node must start on a full disk
+		o.Log.Warn("cannot record that the state is migrated; the next start asks the members again", "error", err)
+	}
+
 	n.resumed = len(o.Inherited) > 0
 	n.unlock = func() {
 		leaveEmptyWALs(o.Dir, o.Log)
@@ -232,7 +240,7 @@ func openOffline(dir datadir.Dir, s config.Settings, log *slog.Logger) (*Node, e
 
 // assemble opens the state, creates the parts and opens the Raft log.
 func assemble(o Options, open config.Listeners) (n *Node, err error) {
-	n = &Node{unlock: func() {}}
+	n = &Node{unlock: func() {}, hold: newHold()}
 	n.metrics = metrics.New(o.Version)
 	c := replica.Config{
 		Dir:       o.Dir,
@@ -330,6 +338,12 @@ func (n *Node) configureRaft(c *raft.Config) error {
 	for _, f := range n.features {
 		maps.Copy(c.Handlers, f.Peers)
 	}
+	for path, handler := range c.Handlers {
+		if !cluster.IsRepairPath(path) {
+			c.Handlers[path] = n.fromMinLevel(handler)
+		}
+	}
+
 	c.Retain = n.backups.Retain
 	return n.cluster.Configure(c)
 }

@@ -155,6 +155,9 @@ func (n *Node) recover(
 	if err := n.WaitReady(ctx); err != nil {
 		return r, 0, err
 	}
+	if err := n.cluster.RaiseLevel(ctx); err != nil {
+		return r, 0, err
+	}
 	if err := n.backups.BeginLineage(ctx); err != nil {
 		return r, 0, err
 	}

@@ -78,14 +78,18 @@ func (n *Node) finishRestore(ctx context.Context, mode gatestate.Mode) (r Recove
 	if err := n.WaitReady(ctx); err != nil {
 		return r, err
 	}
-	if err := n.Store.Gate.SetMode(ctx, mode); err != nil {
-		return r, err
-	}
 
-	if level := n.Store.Level(); level < storage.Level { // a new lineage raises it, and `upgrade --check` needs it
+	if level := n.Store.Level(); level < storage.Level { // `upgrade --check` needs it
 		if err := n.Dir.SetRestoredLevel(level); err != nil {
 			return r, err
 		}
+	}
+	if err := n.cluster.RaiseLevel(ctx); err != nil {
+		return r, err
+	}
+
+	if err := n.Store.Gate.SetMode(ctx, mode); err != nil {
+		return r, err
 	}
 	if err := n.backups.BeginLineage(ctx); err != nil {
 		return r, err

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"trivet/auth"
 	"trivet/node/config"
+	"trivet/node/control"
 )
 
 // service pairs a listener with the server that handles it.
@@ -23,31 +25,63 @@ type service struct {
 }
 
 // Serve serves the listeners until ctx ends or a listener fails, and then closes them. It calls
-// onReady once the node is ready.
+// onReady once the node is ready, or waits for other nodes.
 func (n *Node) Serve(ctx context.Context, onReady func()) error {
-	open, ports := n.clientPorts()
-	if err := n.certs.Load(); err != nil {
-		open.Close()
+	group := &serviceGroup{log: n.Log, failed: make(chan error, len(config.ListenNames)+2)}
+	defer group.stop(time.Duration(n.Settings.ShutdownTimeout))
+
+	if err := n.serveControl(group); err != nil {
+		n.ToServe().Close()
 		return err
 	}
 
-	early, err := n.earlyServices(open)
+	onReady = sync.OnceFunc(onReady)
+	if !n.LacksState() && !n.holdBack(ctx, onReady) {
+		n.transferLeadership(context.WithoutCancel(ctx))
+		n.ToServe().Close()
+		return nil
+	}
+	return n.serveClients(ctx, group, onReady)
+}
+
+// serveControl starts the control socket.
+func (n *Node) serveControl(group *serviceGroup) error {
+	if err := n.certs.Load(); err != nil {
+		return err
+	}
+
+	socket, err := control.Listen(n.Dir)
+	if err != nil {
+		return err
+	}
+
+	n.sqlConns = newConnQueue(&net.UnixAddr{Name: "control", Net: "unix"})
+	server := &http.Server{Handler: n.afterHold(n.controlRoutes()), ReadHeaderTimeout: control.Timeout}
+	group.start([]service{{"control", socket, server.Serve, server.Shutdown}})
+	return nil
+}
+
+// serveClients runs the servers and the jobs until ctx ends or a listener fails.
+func (n *Node) serveClients(ctx context.Context, group *serviceGroup, onReady func()) error {
+	open, ports := n.clientPorts()
+	early, err := n.webServices(open)
 	if err != nil {
 		open.Close()
 		return err
 	}
 
-	group := &serviceGroup{log: n.Log, failed: make(chan error, len(config.ListenNames)+2)}
-	first, delayed := early, []service(nil)
-	if n.resumed && !n.lacksState() { // delay HTTP so that waiting clients get no 503
-		first, delayed = early[:1], early[1:]
+	n.guard = auth.NewGuard(n.Store, n.guardConfig())
+	close(n.hold.ended)
+
+	var delayed []service
+	if n.resumed && !n.LacksState() { // delay HTTP so that waiting clients get no 503
+		early, delayed = nil, early
 	}
-	group.start(first)
+	group.start(early)
 
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 
-	n.guard = auth.NewGuard(n.Store, n.guardConfig())
 	earlyJobs, lateJobs := n.backgroundJobs()
 	n.jobsStarted.Store(true)
 	group.wait.Go(func() { n.Work(background, earlyJobs...) })
@@ -85,8 +119,6 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 		n.failed = true
 	}
 
-	stop()
-	group.stop(append(early, late...), time.Duration(n.Settings.ShutdownTimeout))
 	return err
 }
 
@@ -94,9 +126,9 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 // majority. A node that has just joined or has a damaged state has nothing to read, so it waits
 // without limit until it has caught up.
 func (n *Node) waitForMail(ctx context.Context) {
-	if n.lacksState() {
+	if n.LacksState() {
 		n.Log.Info("fetching the state from other nodes; mail services start afterwards")
-		if n.WaitReady(ctx) != nil {
+		if n.WaitReady(ctx) != nil || !n.awaitMinLevel(ctx) {
 			return
 		}
 	}
@@ -109,20 +141,18 @@ func (n *Node) waitForMail(ctx context.Context) {
 	}
 }
 
-// lacksState reports whether the node must fetch the state from others, because it is joining or its
-// own is damaged.
-func (n *Node) lacksState() bool { return n.Dir.Joining() || n.Store.Damaged() != nil }
-
 // serviceGroup tracks the running services.
 // Only Serve calls its methods. Each service has a goroutine, which reports through failed.
 type serviceGroup struct {
 	log      *slog.Logger
+	services []service
 	failed   chan error     // the first error of each service
 	stopping atomic.Bool    // the errors of services are now expected, and ignored
 	wait     sync.WaitGroup // for the services and the background jobs
 }
 
 func (g *serviceGroup) start(services []service) {
+	g.services = append(g.services, services...)
 	for _, s := range services {
 		g.wait.Go(func() {
 			if err := s.serve(s.listener); err != nil && !g.stopping.Load() {
@@ -133,13 +163,13 @@ func (g *serviceGroup) start(services []service) {
 }
 
 // stop shuts all services down in parallel and closes the sessions that remain after timeout.
-func (g *serviceGroup) stop(services []service, timeout time.Duration) {
+func (g *serviceGroup) stop(timeout time.Duration) {
 	g.stopping.Store(true)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 
 	var all sync.WaitGroup
-	for _, s := range services {
+	for _, s := range g.services {
 		all.Go(func() {
 			if err := s.shutdown(ctx); err != nil {
 				g.log.Warn("sessions were cut off", "listener", s.name, "error", err)

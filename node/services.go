@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-	"net"
-	"net/http"
 	"net/netip"
 	"slices"
 	"time"
@@ -12,24 +10,14 @@ import (
 	"trivet/docs"
 	"trivet/node/certs"
 	"trivet/node/config"
-	"trivet/node/control"
 	"trivet/smtp"
 	"trivet/web"
 	"trivet/web/sql"
 )
 
-// earlyServices returns the services that start before the node is ready, so that its status can be
-// seen: the control socket first, then HTTP. It also creates the web server and the SQL API, and mounts
-// the pages.
-func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
-	socket, err := control.Listen(n.Dir)
-	if err != nil {
-		return nil, err
-	}
-
-	n.sqlConns = newConnQueue(&net.UnixAddr{Name: "control", Net: "unix"})
-	controlServer := &http.Server{Handler: n.controlRoutes(), ReadHeaderTimeout: control.Timeout}
-	services := []service{{"control", socket, controlServer.Serve, controlServer.Shutdown}}
+// webServices returns the services of HTTP, which start before the node is ready, so that its status can be
+// seen. It creates the web server and the SQL API, and mounts the pages.
+func (n *Node) webServices(open config.Listeners) (services []service, err error) {
 	n.sqlAPI = sql.New(n.Store, n.authenticator.Load, n.Raft.Ready)
 	n.sqlAPI.SetConnections(n.connections)
 
@@ -62,13 +50,11 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		Connections: n.connections,
 	})
 	if err != nil {
-		socket.Close()
 		return nil, err
 	}
 
 	n.web, n.shell = webServer, webServer.Shell()
 	if err := n.mountPages(); err != nil {
-		socket.Close()
 		return nil, err
 	}
 

@@ -8,6 +8,7 @@ import (
 
 	"trivet/internal/node/startup"
 	"trivet/internal/storage/tier/bucket"
+	"trivet/node/cluster"
 	"trivet/node/datadir"
 	"trivet/storage"
 )
@@ -37,7 +38,7 @@ func VerifyStopped(ctx context.Context, dir datadir.Dir) (storage.Verification, 
 		return storage.Verification{}, err
 	}
 	if len(peers) > 0 {
-		return verifyState(ctx, dir)
+		return verifyState(ctx, dir, string(s.Node))
 	}
 
 	n, err := openOffline(dir, s, slog.New(slog.DiscardHandler))
@@ -58,7 +59,11 @@ func VerifyStopped(ctx context.Context, dir datadir.Dir) (storage.Verification, 
 
 // verifyState checks the state files without replaying the log, because a cluster member cannot
 // tell on its own which entries are committed.
-func verifyState(ctx context.Context, dir datadir.Dir) (storage.Verification, error) {
+func verifyState(ctx context.Context, dir datadir.Dir, node string) (storage.Verification, error) {
+	if err := cluster.RefuseOldMembers(ctx, dir, node); err != nil {
+		return storage.Verification{}, err
+	}
+
 	store, err := storage.Open(storage.Config{
 		Dir:    string(dir),
 		Logger: slog.New(slog.DiscardHandler),
@@ -69,5 +74,5 @@ func verifyState(ctx context.Context, dir datadir.Dir) (storage.Verification, er
 
 	store.Tier.Connect(bucket.Connect)
 	found, err := store.Verify(ctx, nil)
-	return found, errors.Join(err, store.Close())
+	return found, errors.Join(err, store.Close(), cluster.NoteMigrated(dir))
 }

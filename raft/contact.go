@@ -12,8 +12,7 @@ const contactTimeout = time.Second
 // InContact reports whether the member has answered within the last second.
 func (m Member) InContact() bool { return m.LastContact >= 0 && m.LastContact <= contactTimeout }
 
-// expireReadiness marks members that are out of contact as not ready. Leaders of older releases
-// leave this to the caller.
+// expireReadiness marks members that are out of contact as not ready.
 func expireReadiness(members []Member) []Member {
 	for i, m := range members {
 		members[i].Ready = m.Ready && m.InContact()

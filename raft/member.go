@@ -97,7 +97,7 @@ func (n *Node) Members(ctx context.Context) ([]Member, error) {
 		var members []Member
 		raw, err := n.callLeader(short, leader, tenure, pathMembers, nil, maxControlBody<<4)
 		if err == nil && json.Unmarshal(raw, &members) == nil {
-			return expireReadiness(members), nil
+			return members, nil
 		}
 	}
 	return n.members.view(ctx), nil

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,8 +21,7 @@ import (
 )
 
 // localFlags has, by command, the unreleased flags that work with every node. "*" stands for all.
-var localFlags = map[string]string{"cluster join": "*", "database import": "list", "demo": "*", "restore": "test",
-	"serve": "*", "setup": "*", "start": "*", "upgrade": "*"}
+var localFlags = map[string]string{"cluster join": "*", "demo": "*", "serve": "*", "setup": "*", "start": "*", "upgrade": "*"}
 
 // releasedFlags returns the flags of all releases by today's names of their commands.
 func releasedFlags(t *testing.T, root *cobra.Command) map[string][]string {
@@ -63,9 +63,6 @@ func TestNewFlagsAreListed(t *testing.T) {
 
 	for _, added := range laterFlags {
 		for path, flags := range added.flags {
-			if path == anyCommand {
-				continue
-			}
 			for name := range strings.FieldsSeq(strings.ReplaceAll(flags, "=", "")) {
 				if cmd := commandAt(root, path); cmd.CommandPath() != "trivet "+path || cmd.Flag(name) == nil {
 					t.Errorf("laterFlags has %s --%s, which does not exist under that name", path, name)
@@ -90,7 +87,7 @@ func TestNewFlagsAreListed(t *testing.T) {
 	}
 }
 
-// olderNode returns the directory of a node that tells its status, and counts and fails all other requests.
+// olderNode returns the directory of a node that tells its status, and counts and fails the operations that it knows.
 func olderNode(t *testing.T, version string, level int, requests *atomic.Int32) string {
 	dir, err := os.MkdirTemp("", "node") // short enough for a socket
 	if err != nil {
@@ -107,48 +104,67 @@ func olderNode(t *testing.T, version string, level int, requests *atomic.Int32) 
 	status := cluster.Status{Node: "n2", Version: version, Level: 4,
 		Nodes: []cluster.NodeStatus{{ID: "n1", Level: 4}, {ID: "n2", Version: version, Level: level}}}
 	go http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/status" {
+		switch r.URL.Path {
+		case "/status":
 			control.Respond(w, status, nil)
-			return
+		case "/" + control.OpRelease:
+			control.Respond(w, nil, errors.New("unknown operation"))
+		default:
+			requests.Add(1)
+			control.Respond(w, nil, context.Canceled)
 		}
-		requests.Add(1)
-		control.Respond(w, nil, context.Canceled)
 	}))
 	return dir
 }
 
-func TestOlderNodeGetsNoFlagThatItIgnores(t *testing.T) {
-	levels := map[string]int{"0.0.1": 4, "0.2.0-dev": 12, "0.4.0": 16, "0.5.0-dev.1": 18} // 0.3.0 called itself 0.2.0-dev
-	for _, test := range []struct{ version, line, refused string }{
-		{"0.4.0", "account add a@b.test --invite", "--invite"},
-		{"0.4.0", "gateway add 192.0.2.1 --results mx.test", "--results"},
-		{"0.4.0", "schedule add a@b.test shop Stock --dialect auto", "--dialect"},
-		{"0.4.0", "account set a@b.test --admin --remove-password", "--remove-password"},
-		{"0.4.0", "account set a@b.test --admin", ""},
-		{"0.4.0", "account add a@b.test --invite=false", ""},
-		{"0.4.0", "gateway add 192.0.2.1", ""},
-		{"0.5.0-dev.1", "account add a@b.test --invite", ""},
-		{"0.0.1", "group list --search x", "--search"},
-		{"0.2.0-dev", "account set a@b.test --admin=false", "--admin"},
-		{"0.2.0-dev", "webhook set a@b.test hook --no-attachments", ""},
-	} {
-		var requests atomic.Int32
-		var out strings.Builder
-		args := append(strings.Fields(test.line), "--data", olderNode(t, test.version, levels[test.version], &requests))
-		status := run(t.Context(), func() {}, args, cli.Streams{In: strings.NewReader(""), Out: &out, Err: &out})
+// runAtOlderNode runs a command line, and reports whether the node got a request.
+func runAtOlderNode(t *testing.T, version string, level int, line string) (output string, asked bool) {
+	var requests atomic.Int32
+	var out strings.Builder
+	args := append(strings.Fields(line), "--data", olderNode(t, version, level, &requests))
+	if run(t.Context(), func() {}, args, cli.Streams{In: strings.NewReader(""), Out: &out, Err: &out}) == 0 {
+		t.Errorf("%s succeeds, although the node fails all operations: %s", line, &out)
+	}
+	return out.String(), requests.Load() > 0
+}
 
-		refused := status == 1 && strings.Contains(out.String(), test.refused+" needs release")
-		if want := test.refused != ""; refused != want || (requests.Load() == 0) != want {
-			t.Errorf("%+v: status %d after %d requests: %s", test, status, requests.Load(), &out)
+func TestNodeBeforeLastReleaseGetsOnlyBackups(t *testing.T) {
+	for _, test := range []struct {
+		version string
+		level   int
+		line    string
+		refused bool
+	}{
+		{"0.6.0", 19, "account offboard a@b.test --keep-closed", true},
+		{"0.6.0", 19, "account list", true},
+		{"0.6.0", 19, "sql -c select", true},
+		{"0.0.1", 4, "domain add b.test", true},
+		{"0.6.0", 19, "backup --plain " + t.TempDir(), false},
+		{"0.7.0", 20, "account offboard a@b.test --keep-closed", false},
+	} {
+		out, asked := runAtOlderNode(t, test.version, test.level, test.line)
+		if refused := strings.Contains(out, "needs 0.7.0 or later"); refused != test.refused || asked == test.refused {
+			t.Errorf("%+v: the node was asked: %t; output: %s", test, asked, out)
 		}
 	}
 }
 
-func TestReleasesOfOneLevelAreToldApart(t *testing.T) {
-	added := addedFlags{release: "0.10.0", level: 20}
-	for version, want := range map[string]bool{"0.9.1": true, "0.10.0-dev.1": false, "1.0.0": false} {
-		if got := added.areNewTo(cluster.NodeStatus{Version: version, Level: 20}); got != want {
-			t.Errorf("the flags of 0.10.0 are new to %s: %t, want %t", version, got, want)
+func TestOlderNodeGetsNoFlagThatItIgnores(t *testing.T) {
+	defer func(real []addedFlags) { laterFlags = real }(laterFlags)
+	laterFlags = []addedFlags{{"0.10.0", map[string]string{"account set": "admin=", "account add": "invite"}}}
+
+	for _, test := range []struct{ version, line, refused string }{
+		{"0.7.0", "account add a@b.test --invite", "--invite"},
+		{"0.9.1", "account set a@b.test --admin=false", "--admin"},
+		{"0.7.0", "account add a@b.test --invite=false", ""},
+		{"0.7.0", "gateway add 192.0.2.1", ""},
+		{"0.10.0-dev.1", "account add a@b.test --invite", ""},
+		{"1.0.0", "account add a@b.test --invite", ""},
+	} {
+		out, asked := runAtOlderNode(t, test.version, 20, test.line)
+		refused := strings.Contains(out, test.refused+" needs release")
+		if want := test.refused != ""; refused != want || asked == want {
+			t.Errorf("%+v: the node was asked: %t; output: %s", test, asked, out)
 		}
 	}
 }

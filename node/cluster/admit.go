@@ -39,7 +39,7 @@ type joinAnswer struct {
 	Authority   []byte `json:"authority"`   // DER
 	Replica     bool   `json:"replica"`
 
-	// A node that repeats its request can no longer ask for the offer. Earlier releases omit its listeners.
+	// A node that repeats its request can no longer ask for the offer.
 	offer
 }
 

@@ -27,8 +27,6 @@ const (
 	founderFile = "founder"
 	// settingReplacing has the cluster address of an evicted node, until another is a member there.
 	settingReplacing = "cluster.replacing"
-	// removedNamesLevel is the feature level from which every node records the names that it removes.
-	removedNamesLevel = 16
 	// admissionLife is the lifetime of the invitation that an admitted newcomer gets.
 	admissionLife = time.Hour
 )
@@ -99,9 +97,6 @@ func (d described) Holders(ctx context.Context, name string) (nodes []string, re
 		return nil, false, fmt.Errorf("it needs a majority to admit a node; if two nodes have lost their data, "+
 			"run 'trivet cluster recover' on the third: %w", err)
 	}
-	if d.Store.Level() < removedNamesLevel {
-		return nil, false, errors.New("until all nodes run this release, a node needs 'trivet cluster join'")
-	}
 
 	// The configuration of a new cluster lacks the founder's address, at which the newcomer will look.
 	if err := d.Raft.Advertise(ctx, d.address()); err != nil {
@@ -156,7 +151,7 @@ func (d described) Evict(ctx context.Context, node string) error {
 		return replica.StorageError(err)
 	}
 
-	report := d.forget(ctx, node, "", d.Store.Level() >= successorLevel) // its host name stays in use
+	report := d.forget(ctx, node, "", true) // its host name stays in use
 	d.Log.Warn("removed a node that has lost its data; it joins again under a new ID", "node", node,
 		"done", report.Cleared)
 	return nil

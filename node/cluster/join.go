@@ -26,6 +26,7 @@ import (
 	"trivet/node/datadir"
 	"trivet/node/pki"
 	"trivet/storage"
+	"trivet/storage/engine"
 )
 
 // clusterAsk sends one request to the node at address, on a new TLS connection.
@@ -220,16 +221,18 @@ func (e enrolment) complete(ctx context.Context, dir datadir.Dir, s config.Setti
 	return JoinResult{Joined: Joined{Data: string(dir), Node: string(s.Node), Replica: answer.Replica}, Listen: s.Listen}, err
 }
 
+// errOldCluster is for a cluster that refuses [pathOffer] in plain text, or whose offer names no members.
+var errOldCluster = fmt.Errorf("the cluster runs a release before %s, and the token is still unused; "+
+	"join with the cluster's release, or upgrade the cluster first", engine.MinRelease)
+
 // prepare completes s from the cluster's offer, and checks the network. occupant is as in [JoinResult].
 func (options JoinOptions) prepare(
 	ctx context.Context, t Token, s *config.Settings,
 ) (warnings []string, occupant string, err error) {
 	var o offer
 	err = askAny(ctx, t, pathOffer, offerRequest{t.secret[:]}, &o)
-	if _, older := errors.AsType[*json.SyntaxError](err); older { // it refuses the path in plain text
-		warnings, err = options.tolerate("the cluster runs an earlier release: its listeners were not copied, " +
-			"and reachability was not checked")
-		return warnings, "", err
+	if _, isText := errors.AsType[*json.SyntaxError](err); isText || err == nil && len(o.Taken) == 0 {
+		return nil, "", errOldCluster
 	}
 	if err == nil && options.Given != nil {
 		err = o.apply(s, options.Given)

@@ -1,24 +1,25 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
-	"trivet/storage"
+	"trivet/node/replica"
 	"trivet/storage/engine"
 )
 
-// leap is [raft.Config.AfterLoss]. It first raises the feature level, because old files have an old one. A cluster
-// that cannot reach the level for a leap goes on as earlier releases did, because it could otherwise never accept mail.
+// settingPostponedLeap has the argument of a leap that waits for [engine.MinLevel], or null.
+const settingPostponedLeap = "cluster.postponed-leap"
+
+// leap is [raft.Config.AfterLoss]. It first raises the feature level, because old files have an old one. If a
+// missing member prevents that, the leap is postponed: the leader could otherwise not even remove that member.
 func (m *Membership) leap(ctx context.Context, behind uint64) error {
-	err := m.RaiseLevel(ctx)
-	if err != nil && !errors.Is(err, errLevelWaits) && storage.KindOf(err) != storage.KindDiskFull {
+	if err := m.RaiseLevel(ctx); err != nil && !errors.Is(err, errLevelWaits) {
 		return err
 	}
-	if err != nil && m.Store.Level() < engine.LeapLevel {
-		m.Log.Warn("the cluster may have lost its last changes, and cannot advance its UIDs", "reason", err, "hint",
-			"if the files were restored from a copy, run 'trivet cluster recover' on one node, and join the others again")
-		return nil
+	if m.Store.Level() < engine.MinLevel {
+		return m.postponeLeap(ctx, behind)
 	}
 
 	if err := m.Store.Gate.Leap(ctx, behind); err != nil {
@@ -26,4 +27,35 @@ func (m *Membership) leap(ctx context.Context, behind uint64) error {
 	}
 	m.Log.Warn("the cluster runs on copied files, and may have lost its last changes: UIDs and sync tokens were advanced")
 	return nil
+}
+
+func (m *Membership) postponeLeap(ctx context.Context, behind uint64) error {
+	earlier, err := m.postponedLeap(ctx)
+	if err != nil {
+		return err
+	}
+
+	if earlier != nil { // the lower index counts, and 0 stands for none
+		behind = cmp.Or(min(behind, *earlier), behind, *earlier)
+	}
+	return m.SaveSetting(replica.AtAnyLevel(ctx), settingPostponedLeap, behind)
+}
+
+// postponedLeap returns the argument of the postponed leap, or nil if there is none.
+func (m *Membership) postponedLeap(ctx context.Context) (behind *uint64, err error) {
+	err = m.LoadSetting(ctx, settingPostponedLeap, &behind)
+	return behind, err
+}
+
+// makePostponedLeap may be repeated after a crash, since a second leap does no harm.
+func (m *Membership) makePostponedLeap(ctx context.Context) error {
+	behind, err := m.postponedLeap(ctx)
+	if err != nil || behind == nil {
+		return err
+	}
+
+	if err := m.leap(ctx, *behind); err != nil {
+		return err
+	}
+	return m.SaveSetting(ctx, settingPostponedLeap, nil)
 }

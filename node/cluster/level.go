@@ -31,7 +31,7 @@ func (m *Membership) RaiseLevel(ctx context.Context) error {
 	}
 	level := commonLevel(members, m.ID())
 	if level > before {
-		if err := m.Store.RaiseLevel(ctx, level); err != nil {
+		if err := m.Store.RaiseLevel(replica.AtAnyLevel(ctx), level); err != nil {
 			return err
 		}
 		m.Log.Info("all nodes have been upgraded: the feature level is raised", "from", before,
@@ -61,7 +61,7 @@ func announced(m raft.Member, self string) int {
 	case m.LastContact < 0 || m.LastContact > levelFresh:
 		return 0
 	}
-	return max(m.Level, 1) // level 1 releases do not report their level
+	return m.Level
 }
 
 // Laggards describes the nodes that keep the feature level from being raised.
@@ -78,9 +78,12 @@ func (m *Membership) Laggards(ctx context.Context) string {
 		case level == 0:
 			behind = append(behind, member.ID+" does not answer")
 		case level < storage.Level:
-			behind = append(behind, fmt.Sprintf("%s runs %s of level %d", member.ID,
-				member.Version, level))
+			behind = append(behind, describeRelease(member))
 		}
 	}
 	return strings.Join(behind, ", ")
+}
+
+func describeRelease(m raft.Member) string {
+	return fmt.Sprintf("%s at %s runs %s of level %d", m.ID, m.Address, m.Version, m.Level)
 }

@@ -18,7 +18,6 @@ func TestCommonLevel(t *testing.T) {
 		{"a newer release", raft.Member{Level: storage.Level + 1}, storage.Level},
 		{"an older release", raft.Member{Level: storage.Level - 1}, storage.Level - 1},
 		{"an older replica", raft.Member{Level: storage.Level - 1, Replica: true}, storage.Level - 1},
-		{"a release that reports no level", raft.Member{}, 1},
 		{"an absent node", raft.Member{Level: storage.Level, LastContact: 2 * levelFresh}, 0},
 		{"a node that never answered", raft.Member{LastContact: -1}, 0},
 	} {

@@ -27,6 +27,7 @@ import (
 	"trivet/node/replica"
 	"trivet/raft"
 	"trivet/storage"
+	"trivet/storage/engine"
 )
 
 // Membership manages this node's membership in the cluster and reports on the other nodes.
@@ -275,6 +276,10 @@ func (m *Membership) settle(ctx context.Context) error {
 	if err := m.Raft.Ready(); err != nil {
 		return err
 	}
+	raised := m.RaiseLevel(ctx)
+	if m.Store.Level() < engine.MinLevel {
+		return errLevelWaits
+	}
 	if m.Leads() {
 		// Catch up first, or a setting that is committed but not yet applied would look missing.
 		if _, err := m.Raft.ReadIndex(ctx); err != nil {
@@ -293,7 +298,7 @@ func (m *Membership) settle(ctx context.Context) error {
 		return err
 	}
 	if !m.listens() {
-		return m.RaiseLevel(ctx)
+		return raised
 	}
 	members, err := m.Raft.Members(ctx)
 	if err != nil {
@@ -317,7 +322,7 @@ func (m *Membership) settle(ctx context.Context) error {
 			return err
 		}
 	}
-	return m.RaiseLevel(ctx)
+	return raised
 }
 
 // Configure loads what the node needs from the state at its start, and adds the peer transport to
@@ -376,9 +381,6 @@ func (m *Membership) loadCredentials(ctx context.Context) error {
 // ResetAuthority replaces the certificate authority, which invalidates the certificates of all
 // nodes, and deletes the local cluster files.
 func (m *Membership) ResetAuthority(ctx context.Context) error {
-	if err := m.RaiseLevel(ctx); err != nil {
-		return err
-	}
 	if err := m.rememberFormer(ctx); err != nil {
 		return err
 	}

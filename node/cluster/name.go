@@ -17,8 +17,6 @@ import (
 )
 
 const (
-	// nameLevel is the feature level from which all nodes use the service name.
-	nameLevel = 12
 	// namePoll is how often a node looks for a name that was set on another node.
 	namePoll = 500 * time.Millisecond
 
@@ -88,9 +86,6 @@ func forget(names replica.Names, name string) (replica.Names, error) {
 func (m *Membership) checkName(ctx context.Context, name string) error {
 	if _, err := netip.ParseAddr(name); err == nil || !strings.Contains(name, ".") {
 		return control.Invalid(opName, "%s is not a full host name, such as mail.example.org", name)
-	}
-	if m.Store.Level() < nameLevel {
-		return control.Invalid(opName, "this needs feature level %d; upgrade all nodes", nameLevel)
 	}
 	all, err := m.Store.Sites.Catalogue(ctx)
 	if err != nil {

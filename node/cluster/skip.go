@@ -158,6 +158,9 @@ func (m *Membership) serveSkip(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// IsRepairPath reports whether a peer request serves to skip an entry, which may block the log at any level.
+func IsRepairPath(path string) bool { return path == pathBlocked || path == pathSkip }
+
 // PeerHandlers answer other nodes that ask about an entry that blocks the log.
 func (m *Membership) PeerHandlers() map[string]http.Handler {
 	return map[string]http.Handler{

@@ -67,7 +67,12 @@ func (m *Membership) Status(ctx context.Context, _ control.Nothing) (Status, err
 		Version:      m.Version,
 		Level:        m.Store.Level(),
 	}
-	problem := m.serving()
+	problem, held := m.serving(), false
+	if !m.LacksState() && !errors.Is(problem, raft.ErrRemoved) {
+		if err := m.MinLevelProblem(ctx); err != nil {
+			problem, held = err, true
+		}
+	}
 	if problem != nil {
 		status.Ready, status.Problem = false, problem.Error()
 		if err := m.CheckAddress(ctx); err != nil {
@@ -87,6 +92,9 @@ func (m *Membership) Status(ctx context.Context, _ control.Nothing) (Status, err
 		shown := newNodeStatus(member)
 		if member.ID == s.ID { // a node does not announce itself to itself
 			shown.Version, shown.Level = m.Version, storage.Level
+		}
+		if held && shown.Ready && shown.Version == m.Version {
+			shown.Ready, shown.Problem = false, "waits for the upgrade"
 		}
 		if h, err := m.host(ctx, member.ID); err == nil {
 			shown.Host = h.Name
@@ -124,7 +132,7 @@ func newNodeStatus(m raft.Member) NodeStatus {
 		LagSeconds:   m.LagTime.Seconds(),
 		LastContact:  m.LastContact.Milliseconds(),
 		Version:      m.Version,
-		Level:        max(m.Level, 1),
+		Level:        m.Level,
 		FreeBytes:    m.FreeBytes,
 		ClockSkew:    m.ClockSkew.Milliseconds(),
 	}

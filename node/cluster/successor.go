@@ -7,12 +7,8 @@ import (
 	"trivet/storage"
 )
 
-const (
-	// successorLevel is the feature level from which every newcomer takes over from the node that it replaces.
-	successorLevel = 17
-	// settingListen, followed by a node's ID, names the setting with that node's listeners for clients.
-	settingListen = "cluster.listen."
-)
+// settingListen, followed by a node's ID, names the setting with that node's listeners for clients.
+const settingListen = "cluster.listen."
 
 // settingEvictedAt names the setting with the ID of the node that has lost its data at a cluster address. It
 // is empty once the next node there has taken over.
@@ -29,7 +25,7 @@ func (m *Membership) predecessor(ctx context.Context, address string) (node stri
 // awaitSuccessor records an evicted node, unless that has not yet taken over from an earlier one.
 func (m *Membership) awaitSuccessor(ctx context.Context, node, address string) error {
 	earlier, err := m.predecessor(ctx, address)
-	if err != nil || earlier != "" || m.Store.Level() < successorLevel {
+	if err != nil || earlier != "" {
 		return err
 	}
 	return m.SaveSetting(ctx, settingEvictedAt(address), node)

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 
 	"trivet/internal/mail/route"
 	"trivet/node/datadir"
@@ -20,6 +21,8 @@ import (
 type Client struct {
 	dir    datadir.Dir
 	client *http.Client
+
+	releaseFits atomic.Bool // see checkRelease
 }
 
 // NewClient returns a client of the node on dir. It connects when it is first used.
@@ -112,6 +115,10 @@ func (c *Client) send(ctx context.Context, path string, body io.Reader) (*http.R
 	if err != nil {
 		return nil, err
 	}
+	if err := c.checkRelease(ctx, request.URL.Path); err != nil {
+		return nil, err
+	}
+
 	response, err := c.client.Do(request)
 	if err != nil {
 		return nil, c.unreachable(err)

@@ -23,6 +23,10 @@ func (c *Client) Upgrade(ctx context.Context, path, protocol string) (_ net.Conn
 	if err != nil {
 		return nil, err
 	}
+	if err := c.checkRelease(ctx, request.URL.Path); err != nil {
+		return nil, err
+	}
+
 	request.Header.Set("Connection", "Upgrade")
 	request.Header.Set("Upgrade", protocol)
 	conn, err := dialSocket(ctx, c.dir)

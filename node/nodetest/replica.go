@@ -50,7 +50,7 @@ func Start(t *testing.T, r *replica.Replica, network func(*raft.Config) error) {
 	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
 	defer cancel()
 	must(t, r.WaitReady(ctx))
-	must(t, r.Store.RaiseLevel(ctx, storage.Level))
+	must(t, r.Store.RaiseLevel(replica.AtAnyLevel(ctx), storage.Level))
 }
 
 // Replica returns a running single-node cluster that hosts example.org, with admin@example.org as

@@ -36,6 +36,10 @@ func (r *Replica) WaitReady(ctx context.Context) error {
 	}
 }
 
+// LacksState reports whether the node must fetch the state from others, because it is joining or its
+// own is damaged.
+func (r *Replica) LacksState() bool { return r.Dir.Joining() || r.Store.Damaged() != nil }
+
 // Healthy returns nil if mail can be accepted. It waits briefly for an election, so that senders
 // need not retry because of one.
 func (r *Replica) Healthy(ctx context.Context) error {

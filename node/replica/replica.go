@@ -135,7 +135,7 @@ func (r *Replica) OpenLog(network func(*raft.Config) error) (err error) {
 // error of each write.
 func (r *Replica) Attach(observe func(took time.Duration, err error)) {
 	r.Store.SQLEngine().SetCluster(r.Raft)
-	r.Store.Attach(replicatedLog{node: r.Raft, retryFor: proposeTimeout, observe: observe})
+	r.Store.Attach(minLevelLog{replicatedLog{node: r.Raft, retryFor: proposeTimeout, observe: observe}, r.Store.Level})
 }
 
 // Close stops the log, then the state under it.

@@ -10,7 +10,6 @@ const pathFinishCommits = "/sql/finish"
 // FinishCommits waits for the SQL commits that are under way at the leader, or until ctx ends. Call it
 // before a planned transfer of leadership, which would roll them back.
 func (r *Replica) FinishCommits(ctx context.Context) {
-	// A leader of an older release refuses the request, and finishes its commits through its successor.
 	if _, asked, _ := r.Raft.AskLeader(ctx, pathFinishCommits, nil, 0); !asked {
 		r.Store.SQLEngine().FinishCommits(ctx)
 	}

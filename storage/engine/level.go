@@ -24,6 +24,13 @@ import (
 //     existing rows in a trigger on [LevelRaised], which runs at the same command on every node.
 const Level = 20
 
+// MinLevel is the lowest level at which a node serves. Below it, a node only applies the log, so code
+// outside apply need not ask for these levels. MinRelease is the first release that has MinLevel.
+const (
+	MinLevel   = 20
+	MinRelease = "0.7.0"
+)
+
 // firstLevel is the level of a state that was never raised.
 const firstLevel = 1
 
