@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"trivet/internal/node/policy"
-	"trivet/node/antispam"
 	"trivet/node/certs"
 	"trivet/node/cluster"
 	"trivet/node/config"
@@ -121,12 +120,6 @@ func (n *Node) createInitialData(ctx context.Context, admin FirstAdmin, domain s
 		return err
 	}
 	if err := n.zones.EnsureDKIMKey(ctx, domain); err != nil {
-		return err
-	}
-	if err := antispam.SetUp(ctx, n.Store); err != nil {
-		return err
-	}
-	if err := n.Store.SetSetting(ctx, reportFolderSetting, []byte(reportFolder)); err != nil {
 		return err
 	}
 

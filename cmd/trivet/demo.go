@@ -20,7 +20,7 @@ import (
 // demoSettings returns settings with unprivileged loopback ports. The demo replaces a port that is
 // in use with a free one.
 func demoSettings() config.Settings {
-	s := withNewHeartbeat(config.Default())
+	s := config.Default()
 	s.Listen = config.ListenMap{
 		config.ListenSMTP:        "127.0.0.1:2525",
 		config.ListenSubmission:  "127.0.0.1:1587",

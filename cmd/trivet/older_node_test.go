@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -23,32 +22,24 @@ import (
 // localFlags has, by command, the unreleased flags that work with every node. "*" stands for all.
 var localFlags = map[string]string{"cluster join": "*", "demo": "*", "serve": "*", "setup": "*", "start": "*", "upgrade": "*"}
 
-// releasedFlags returns the flags of all releases by today's names of their commands.
-func releasedFlags(t *testing.T, root *cobra.Command) map[string][]string {
-	files, err := filepath.Glob("../../test/compat/testdata/released/*/commands.txt")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no transcripts of the released commands: %v", err)
+// releasedFlags returns the flags of the last release by their commands.
+func releasedFlags(t *testing.T) map[string][]string {
+	text, err := os.ReadFile("../../test/compat/testdata/released/interface/commands.txt")
+	if err != nil {
+		t.Fatal(err)
 	}
 
 	flags := map[string][]string{}
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
+	for line := range strings.Lines(string(text)) {
+		request, ok := strings.CutPrefix(strings.TrimSpace(line), "help ")
+		if !ok {
+			continue
 		}
 
-		for line := range strings.Lines(string(text)) {
-			if request, ok := strings.CutPrefix(line, "help "); ok {
-				words := strings.Split(request, " --")
-				path := words[0]
-				if cmd, rest, err := root.Find(strings.Fields(path)); err == nil && len(rest) == 0 {
-					path = strings.TrimPrefix(cmd.CommandPath(), "trivet ")
-				}
-				for _, flag := range words[1:] {
-					name, _, _ := strings.Cut(strings.Fields(flag)[0], "=")
-					flags[path] = append(flags[path], name)
-				}
-			}
+		words := strings.Split(request, " --")
+		for _, flag := range words[1:] {
+			name, _, _ := strings.Cut(strings.Fields(flag)[0], "=")
+			flags[words[0]] = append(flags[words[0]], name)
 		}
 	}
 	return flags
@@ -56,7 +47,7 @@ func releasedFlags(t *testing.T, root *cobra.Command) map[string][]string {
 
 func TestNewFlagsAreListed(t *testing.T) {
 	root := rootCommand(&cli.Invocation{})
-	known := releasedFlags(t, root)
+	known := releasedFlags(t)
 	commandAt(root, "serve").Flags().VisitAll(func(setting *pflag.Flag) { // they are for the node that it makes
 		known["restore"] = append(known["restore"], setting.Name)
 	})

@@ -14,7 +14,6 @@ import (
 	"trivet/internal/base/dnspurpose"
 	"trivet/internal/base/printable"
 	"trivet/internal/base/textutil"
-	"trivet/internal/base/timing"
 	"trivet/internal/node/singlestack"
 	"trivet/node"
 	"trivet/node/config"
@@ -30,7 +29,7 @@ func (c nodeCommands) setupCommand() *cobra.Command {
 	fromStdin := cli.PasswordFlag(cmd)
 	service := cmd.Flags().String("service-name", "",
 		"host `name` under which clients reach any node; default: each node's own")
-	load := newNodeFlags(cmd, withNewHeartbeat(config.Default()))
+	load := newNodeFlags(cmd, config.Default())
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		admin, err := cli.NewAddressArgument(args[0])
@@ -77,12 +76,6 @@ func newNodeFlags(cmd *cobra.Command, defaults config.Settings) func() (config.S
 // of serve, because an upgrade must not open a port that another program may have.
 func withSieve(defaults config.Settings) config.Settings {
 	defaults.Listen[config.ListenSieve] = ":4190"
-	return defaults
-}
-
-// withNewHeartbeat sets the heartbeat of a new cluster. Nodes that join take the cluster's.
-func withNewHeartbeat(defaults config.Settings) config.Settings {
-	defaults.Heartbeat = config.Duration(timing.NewHeartbeat)
 	return defaults
 }
 

@@ -112,9 +112,6 @@ func (st *starter) setUpIfEmpty(ctx context.Context, log *slog.Logger) error {
 		if !st.plan.Given(config.KeyListen) {
 			s = withSieve(s)
 		}
-		if !st.plan.Given("heartbeat") && st.plan.InvitationFile == "" {
-			s = withNewHeartbeat(s)
-		}
 		return node.SetUpByPlan(ctx, st.Dir, s, log, st.plan)
 	})
 }

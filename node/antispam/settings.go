@@ -67,11 +67,6 @@ func (in SettingsChange) apply(s *senders.Settings) error {
 	return nil
 }
 
-// SetUp stores the settings with which a new installation begins.
-func SetUp(ctx context.Context, store *storage.Store) error {
-	return store.SetSetting(ctx, SendersSetting, []byte(`{"hold_junk":true,"require_scan":true}`))
-}
-
 // ListChecked is the result of testing a DNS blocklist.
 type ListChecked struct {
 	Zone    string `json:"zone"`

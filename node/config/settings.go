@@ -13,6 +13,7 @@ import (
 	"trivet/auth"
 	"trivet/egress"
 	"trivet/imap"
+	"trivet/internal/base/timing"
 	"trivet/internal/feature/encryption"
 	"trivet/pgwire"
 	"trivet/raft"
@@ -140,7 +141,7 @@ func Default() Settings {
 		QuotaNotice:     true,
 		SendmailOutside: "none",
 		ScrubHours:      Hours{From: 3, To: 5},
-		Heartbeat:       Duration(raft.DefaultHeartbeat),
+		Heartbeat:       Duration(timing.DefaultHeartbeat),
 		DiskTimeout:     Duration(raft.DefaultDiskTimeout),
 
 		MaxMessageSize:            Size(limits.MaxMessageBytes),
@@ -247,7 +248,7 @@ func (s *Settings) Keys() []Key {
 		{"scrub-hours", "local hours in which the node may rewrite its files after an erasure",
 			&s.ScrubHours},
 		{"heartbeat", "how long a node waits for its leader before it stands for election, " +
-			"50ms to 10s; the same on all nodes; set-up writes 1s", &s.Heartbeat},
+			"50ms to 10s; the same on all nodes", &s.Heartbeat},
 		{"disk-timeout",
 			"how long a write may hang before the node steps down as leader",
 			&s.DiskTimeout},

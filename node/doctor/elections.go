@@ -55,8 +55,8 @@ func (d *checkup) elections(context.Context) []health.Finding {
 }
 
 func electionsAdvice(heartbeat time.Duration) health.Phrase {
-	if heartbeat < timing.NewHeartbeat {
-		return health.Say("elections-heartbeat-advice", heartbeat, timing.NewHeartbeat)
+	if heartbeat < timing.DefaultHeartbeat {
+		return health.Say("elections-heartbeat-advice", heartbeat, timing.DefaultHeartbeat)
 	}
 	return health.Say("elections-advice")
 }

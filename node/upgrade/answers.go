@@ -3,30 +3,11 @@ package upgrade
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
-	"strings"
 
-	"trivet/internal/base/lazyregexp"
 	"trivet/internal/feature/encryption"
 	"trivet/internal/node/answers"
 	"trivet/internal/storage/reserve"
-	"trivet/node/datadir"
-	"trivet/storage"
 )
-
-// trialLevel is a feature level from which every release has `restore --trial`.
-const trialLevel = 16
-
-// testFlag returns the flag with which r makes a test restore. 0.7.0 is the first that knows --test.
-func (r Release) testFlag() string {
-	const levelOf070 = 20
-	if r.Level < levelOf070 {
-		return "--trial"
-	}
-	return "--test"
-}
 
 // planComparison sets u.queries, or says in r why they are not compared. This release has restored the copy.
 func (u *Upgrade) planComparison(ctx context.Context, r *Result) {
@@ -37,8 +18,6 @@ func (u *Upgrade) planComparison(ctx context.Context, r *Result) {
 	case len(queries) == 0:
 	case u.CompareTime <= 0:
 		r.omitAll(errors.New("--compare-time is 0"))
-	case r.Level < trialLevel:
-		r.omitAll(fmt.Errorf("%v is too old for that", r.Release))
 	default:
 		u.queries = queries
 	}
@@ -84,7 +63,7 @@ func (u *Upgrade) compareAnswers(ctx context.Context, r *Result, disk reserve.Di
 	}
 	startOld := func(ctx context.Context) (answers.Node, error) {
 		clear(logins)
-		if err := u.restore(ctx, old.path, &id, old.testFlag()); err != nil {
+		if err := u.restore(ctx, old.path, &id, "--trial"); err != nil { // every release since 0.4.0 knows this name
 			return answers.Node{}, err
 		}
 		return u.serveCopy(ctx, old, logins)
@@ -102,38 +81,4 @@ func (u *Upgrade) compareAnswers(ctx context.Context, r *Result, disk reserve.Di
 
 	r.Changes = append(r.Changes, report.Differences...)
 	r.Compared, r.NotCompared = report.Compared, report.NotCompared
-}
-
-// comparisonAdvice returns a line with the command that compares answers, if dir is the copy of a release that
-// cannot. Such a release prints nothing of the new one but its changes.
-func comparisonAdvice(ctx context.Context, dir datadir.Dir, store *storage.Store) []string {
-	if filepath.Base(string(dir)) != "trial" || originalOf(dir) == "" {
-		return nil
-	}
-
-	defer translateSQL(ctx, store)()
-	if all, err := answers.List(ctx, store); err == nil && len(all) == 0 {
-		return nil
-	}
-
-	self, err := os.Executable()
-	if err != nil {
-		self = os.Args[0]
-	}
-	command := fmt.Sprintf("%s upgrade --check %[1]s --data %s", shellWord(self), shellWord(string(originalOf(dir))))
-	if old, err := filepath.EvalSymlinks(executableOf(os.Getppid())); err == nil && isTrivet(old) {
-		command += " --old " + shellWord(old)
-	}
-
-	return []string{"this command does not compare the answers of views and saved queries; if you have not done that yet, " +
-		"then before you upgrade, and with the same --backup, --identity and --work, run: " + command}
-}
-
-var plainWord = lazyregexp.New(`^[\w./-]+$`)
-
-func shellWord(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

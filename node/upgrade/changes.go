@@ -1,13 +1,13 @@
 package upgrade
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
-	"sync"
 	"time"
 
 	"trivet/hosting"
@@ -19,9 +19,6 @@ import (
 	"trivet/web"
 )
 
-// changesLevel is the feature level from which a release has `verify --changes`.
-const changesLevel = 11
-
 // Changes describes what this release cannot compile, or treats differently than earlier ones did, in
 // the state of a node that is not running.
 func Changes(ctx context.Context, dir datadir.Dir) (lines []string, err error) {
@@ -31,21 +28,26 @@ func Changes(ctx context.Context, dir datadir.Dir) (lines []string, err error) {
 	}
 	defer unlock()
 
-	restored, err := dir.RestoredLevel()
-	if err != nil {
-		return nil, err
-	}
 	store, err := openStopped(dir)
 	if err != nil {
 		return nil, err
 	}
 
-	t := &trial{store: store, level: cmp.Or(restored, store.Level()), original: originalOf(dir)}
-	t.settingsFile, t.memory = cmp.Or(t.original, dir).SettingsFile(), memoryOf(ctx, t.original)
+	t := &trial{store: store, changedZones: changedZones(tz.Machine())}
+	if original := originalOf(dir); original != "" {
+		err = errors.Join(t.oldRelease(dir, original), t.defaults(ctx, original))
+	}
 
-	lines, err = t.run(ctx)
-	lines = append(lines, comparisonAdvice(ctx, dir, store)...)
-	return lines, errors.Join(err, store.Close())
+	lines, runErr := t.run(ctx)
+	return lines, errors.Join(err, runErr, store.Close())
+}
+
+// originalOf returns the data directory of which an upgrade has made a copy, or "" if dir is no such copy.
+func originalOf(dir datadir.Dir) datadir.Dir {
+	if !strings.HasPrefix(filepath.Base(filepath.Dir(string(dir))), workPrefix) {
+		return ""
+	}
+	return datadir.Dir(os.Getenv("TRIVET_DATA"))
 }
 
 func openStopped(dir datadir.Dir) (*storage.Store, error) {
@@ -62,14 +64,9 @@ func translateSQL(ctx context.Context, store *storage.Store) (stop func()) {
 // trial compiles the programs of a state. It changes nothing.
 type trial struct {
 	store *storage.Store
-	level int // the feature level under which the state was last in use
 	lines []string
 
-	original     datadir.Dir // the node whose copy this is, if it is known
-	settingsFile string      // the node's node.toml
-	memory       int64       // the bytes of the node's machine or service
-
-	changedZones func() []string
+	changedZones []string
 	checkTime    time.Duration // spent on CHECK constraints
 }
 
@@ -77,12 +74,7 @@ type trial struct {
 func (t *trial) run(ctx context.Context) ([]string, error) {
 	defer translateSQL(ctx, t.store)()
 
-	t.changedZones = sync.OnceValue(func() []string { return changedZones(t.level, tz.Machine()) })
-	err := errors.Join(t.sites(ctx), t.applications(ctx), t.scripts(ctx), t.databases(ctx), t.savedQueries(ctx),
-		t.addresses(ctx), t.rspamd(ctx), t.affectedData(ctx), t.forwardingRules(ctx), t.keepingScripts(ctx),
-		t.sendmail(ctx), t.delegatedCalendars(ctx), t.backupSchedules(ctx), t.importedCertificate(ctx),
-		t.challengingAccounts(ctx), t.unmarkedLeavers(ctx), t.removedSharers(ctx), t.fewerConnections(ctx),
-		t.weakPasskeys(ctx))
+	err := errors.Join(t.sites(ctx), t.applications(ctx), t.scripts(ctx), t.databases(ctx), t.savedQueries(ctx))
 	return t.lines, errors.Join(err, ctx.Err())
 }
 

@@ -3,7 +3,6 @@ package upgrade
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/partition"
 	"trivet/internal/pgsql/pgsetting"
-	"trivet/internal/pgsql/unchecked"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
@@ -41,22 +39,7 @@ func (d definitions) untranslatedTables(ctx context.Context, s *schema.Schema) (
 	return tables
 }
 
-// nameFailedChecks names the tables whose rows fail a CHECK today, if the upgrade may be the cause: any check
-// before the corrections of [dataTrialLevel], and later only those that use a changed zone.
-func (d definitions) nameFailedChecks(ctx context.Context, tables []*schema.Table, zoned []*schema.Constraint) {
-	for _, suspects := range []bool{true, false} { // the time may not suffice for all
-		for _, table := range tables {
-			for _, c := range table.Constraints {
-				mayChange := d.level < dataTrialLevel || slices.Contains(zoned, c)
-				if c.Kind == syntax.Check && mayChange && unchecked.MayFail(c) == suspects {
-					d.testCheck(ctx, table, c)
-				}
-			}
-		}
-	}
-}
-
-// testCheck reports an error only by its SQLSTATE, because its text may quote a value.
+// testCheck names a table whose rows fail a CHECK today. It reports an error only by its SQLSTATE, because its text may quote a value.
 func (d definitions) testCheck(ctx context.Context, table *schema.Table, c *schema.Constraint) {
 	ctx, cancel := context.WithTimeout(ctx, min(oneCheckTime, allChecksTime-d.checkTime))
 	defer cancel()

@@ -11,7 +11,6 @@ import (
 	"trivet/internal/pgsql/pgddl"
 	"trivet/internal/pgsql/plpgsql"
 	"trivet/internal/pgsql/routine"
-	"trivet/internal/pgsql/viewdef"
 	"trivet/internal/storage/question"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -60,7 +59,7 @@ func (d definitions) fails(object string, problem error) {
 func (d definitions) compile(ctx context.Context, object, sql string) (compiles bool) {
 	_, err := d.session.Describe(ctx, sql)
 	isUnpopulated := database.StateOf(err) == "55000" // a materialized view
-	if err != nil && !isUnpopulated && !d.failsAlready(ctx, sql, err) {
+	if err != nil && !isUnpopulated {
 		d.fails(object, err)
 	}
 	return err == nil || isUnpopulated
@@ -73,20 +72,6 @@ func (d definitions) compileView(ctx context.Context, s *schema.Schema, view *sc
 		d.compile(ctx, "a condition on the view "+view.Name, all+" WHERE "+syntax.QuoteName(view.Columns[0].Name)+" IS NULL")
 	}
 	return compiles
-}
-
-// nameRaisingFunctions names a view that becomes slower, because a call that may raise an error is no longer skipped.
-func (d definitions) nameRaisingFunctions(s *schema.Schema, view *schema.Table) {
-	if d.level >= dataTrialLevel {
-		return
-	}
-
-	for _, r := range routine.Of(s).All() {
-		if r.Volatility == "VOLATILE" && viewdef.Read(view).Calls(r.Key()) && routine.Of(s).Effects(r).Fails {
-			d.lines = append(d.lines, fmt.Sprintf("database %s: view %s may become slower, because it now calls %s for all rows, "+
-				"even if nobody reads the result; if you can, declare the function STABLE", d.name, namespace.Label(view.Name), namespace.Spell(r.Key())))
-		}
-	}
 }
 
 func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) {
@@ -113,7 +98,6 @@ func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) 
 			if !d.compileView(ctx, s, table) {
 				failing = append(failing, "view "+namespace.Label(o.Name))
 			}
-			d.nameRaisingFunctions(s, table)
 		case "m":
 			if !d.compile(ctx, "materialized view "+o.Name, routine.FromHome(s, table.Source)) {
 				failing = append(failing, "materialized view "+namespace.Label(o.Name))
@@ -137,7 +121,7 @@ func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) 
 			d.name, r.Object, remedy))
 	}
 
-	d.examineRows(ctx, s)
+	d.nameChangedZones(ctx, s)
 }
 
 func (d definitions) compileSQLite(ctx context.Context) {
@@ -148,11 +132,6 @@ func (d definitions) compileSQLite(ctx context.Context) {
 
 	for _, o := range pgsql.Must(s.Objects("type = 'view'")) {
 		d.compile(ctx, "view "+o.Name, "SELECT * FROM "+syntax.QuoteName(o.Name))
-		if d.level < dataTrialLevel && groupsASet(o.SQL) {
-			d.lines = append(d.lines, fmt.Sprintf("database %s: view %s groups the rows of a function such as unnest, "+
-				"which an earlier release may have translated wrongly; after the upgrade, create it again with the function in FROM", d.name, o.Name))
-		}
-		d.nameValueOfSeries("view "+o.Name, o.SQL)
 	}
 
 	// SQLite compiles a trigger only with a statement that fires it, and so with that statement's others.
@@ -166,50 +145,9 @@ func (d definitions) compileSQLite(ctx context.Context) {
 		} else {
 			d.compile(ctx, object, sql)
 		}
-		d.nameValueOfSeries("trigger "+o.Name+" on "+o.Table, o.SQL)
 	}
 
-	d.examineRows(ctx, s)
-}
-
-func (d definitions) examineRows(ctx context.Context, s *schema.Schema) {
-	tables := d.untranslatedTables(ctx, s)
-	zonedChecks := d.nameChangedZones(ctx, s, tables)
-	d.nameFailedChecks(ctx, tables, zonedChecks)
-}
-
-// groupsASet reports whether translated SQL has GROUP BY and the emulation of a function that returns rows.
-func groupsASet(sql string) bool {
-	return strings.Contains(sql, ") AS pg_set") &&
-		slices.ContainsFunc(syntax.Tokens(sql), func(t syntax.Token) bool { return t.Is("GROUP") })
-}
-
-// seriesValueLevel is the feature level of the first release in which value means the number of generate_series.
-const seriesValueLevel = 19
-
-// nameValueOfSeries names a view or trigger whose stored translation keeps the fault of an earlier release.
-func (d definitions) nameValueOfSeries(object, sql string) {
-	if d.level < seriesValueLevel && readsValueOfSeries(sql) {
-		d.lines = append(d.lines, fmt.Sprintf("database %s: %s may read the value of generate_series as [1], [2] and so on; "+
-			"after the upgrade, create it again from your own SQL", d.name, object))
-	}
-}
-
-// readsValueOfSeries reports whether translated SQL has the emulation of generate_series, and reads value without
-// a table's name, which the translation of a series always writes.
-func readsValueOfSeries(sql string) bool {
-	if !strings.Contains(sql, "pg_series(") && !strings.Contains(sql, "pg_time_series(") {
-		return false
-	}
-
-	var previous syntax.Token
-	for token := range syntax.Scan(sql) {
-		if (token.Is("value") || token.Is(`"value"`)) && !previous.Is(".") && !previous.Is("AS") {
-			return true
-		}
-		previous = token
-	}
-	return false
+	d.nameChangedZones(ctx, s)
 }
 
 // nameHiddenParents names the tables whose foreign keys act on the wrong rows.

@@ -14,8 +14,8 @@ import (
 	"trivet/storage/storagetest"
 )
 
-func tryStored(ctx context.Context, store *storage.Store, level int) ([]string, error) {
-	return (&trial{store: store, level: level, memory: 1 << 30}).run(ctx)
+func tryStored(ctx context.Context, store *storage.Store) ([]string, error) {
+	return (&trial{store: store}).run(ctx)
 }
 
 // The names of the definitions that must be reported begin with bad.
@@ -74,7 +74,7 @@ func TestTrialNamesWhatWouldFail(t *testing.T) {
 	f.Must(f.Sieve.Put(ctx, ann.ID, "bad_script", `require "regex"; if header :regex "to" "\\<a\\>" {}`))
 	before := f.Tables()
 
-	lines, err := tryStored(ctx, f.Store, f.Store.Level())
+	lines, err := tryStored(ctx, f.Store)
 	f.Must(err)
 
 	got := strings.Join(lines, "\n")
@@ -132,7 +132,7 @@ func TestTrialPrintsTheStatementsThatRenewDefinitions(t *testing.T) {
 		t.Errorf("after the upgrade: got %s, want only the first count corrected to 0", got)
 	}
 
-	lines := pgsql.Must(tryStored(ctx, f.Store, f.Store.Level()))
+	lines := pgsql.Must(tryStored(ctx, f.Store))
 	if len(lines) != 5 {
 		t.Fatalf("got %q, want two checks, a column, an index and a view", lines)
 	}
@@ -144,12 +144,12 @@ func TestTrialPrintsTheStatementsThatRenewDefinitions(t *testing.T) {
 	if got := run("INSERT INTO t VALUES ('boss', '2024-01-01'), ('über', NULL); " + counts); got != "[[0 0 0]]" {
 		t.Errorf("after the renewal: got %s, want no rows", got)
 	}
-	if left := pgsql.Must(tryStored(ctx, f.Store, f.Store.Level())); left != nil {
+	if left := pgsql.Must(tryStored(ctx, f.Store)); left != nil {
 		t.Errorf("after the renewal: got %q, want no lines", left)
 	}
 }
 
-func TestTrialNamesWrongGroupsAndActions(t *testing.T) {
+func TestTrialNamesTablesThatHideTheirParent(t *testing.T) {
 	f, ctx := storagetest.NewFixture(t), t.Context()
 	translator := pgwire.New(pgwire.Config{Databases: f.Store})
 	defer translator.Shutdown(context.Background())
@@ -163,8 +163,6 @@ func TestTrialNamesWrongGroupsAndActions(t *testing.T) {
 
 		for _, sql := range []string{
 			"CREATE TABLE t (id int PRIMARY KEY, a int[])",
-			"CREATE VIEW grouped AS SELECT unnest(a) AS key, count(*) FROM t GROUP BY key",
-			"CREATE VIEW listed AS SELECT unnest(a) AS key FROM t",
 			"CREATE TABLE new (id int REFERENCES t ON DELETE CASCADE)",
 			"SET trivet.untranslated = on",
 			"CREATE TABLE old (id int REFERENCES t ON DELETE CASCADE)",
@@ -175,8 +173,8 @@ func TestTrialNamesWrongGroupsAndActions(t *testing.T) {
 		}
 	}
 
-	got := strings.Join(pgsql.Must(tryStored(ctx, f.Store, dataTrialLevel-1)), "\n")
-	want := regexp.MustCompile(`^database auto: .* table old .*\ndatabase auto: view grouped .*\ndatabase postgresql: .* table old .*$`)
+	got := strings.Join(pgsql.Must(tryStored(ctx, f.Store)), "\n")
+	want := regexp.MustCompile(`^database auto: .* table old .*\ndatabase postgresql: .* table old .*$`)
 	if !want.MatchString(got) {
 		t.Errorf("got\n%s\nwant %s", got, want)
 	}

@@ -15,40 +15,23 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// Releases below ownZonesLevel took the machine's rules at any age, and otherwise those of Go 1.26.
-const (
-	// ownZonesLevel is the feature level of the first release that has its own rules of time zones.
-	ownZonesLevel = 20
-	zonesOfGo     = "2025c"
-	firstOwnZones = "2026f"
-)
+// releasedZones is the release of the time zone rules in 0.7.0.
+const releasedZones = "2026f"
 
-// changedZones returns the zones whose rules may differ from those of a release with a feature level.
-func changedZones(level int, machine tz.Source) []string {
-	if level >= ownZonesLevel {
-		return tz.ChangedSince(max(firstOwnZones, machine.Release))
-	}
-
-	sinceGo := tz.ChangedSince(zonesOfGo)
-	return slices.DeleteFunc(tz.Names(), func(name string) bool {
-		before, err := machine.Load(name)
-		if err != nil {
-			return !slices.Contains(sinceGo, name)
-		}
-		now, err := tz.Load(name)
-		return err == nil && !tz.Differ(before, now)
-	})
+// changedZones returns the zones whose rules may differ from those that 0.7.0 uses on a machine.
+func changedZones(machine tz.Source) []string {
+	return tz.ChangedSince(max(releasedZones, machine.Release))
 }
 
-// nameChangedZones names what a database has stored by the rules of a zone that changes. It returns the checks that
-// use such a zone.
-func (d definitions) nameChangedZones(ctx context.Context, s *schema.Schema, tables []*schema.Table) (checks []*schema.Constraint) {
-	for _, table := range tables {
+// nameChangedZones names what a database has stored by the rules of a zone that changes, and the checks with
+// such a zone that rows now fail.
+func (d definitions) nameChangedZones(ctx context.Context, s *schema.Schema) {
+	for _, table := range d.untranslatedTables(ctx, s) {
 		for _, use := range zoned.In(s, table) {
 			switch zone := d.changedZoneOf(ctx, table, use); {
 			case zone == "":
 			case use.Kind == zoned.Check:
-				checks = append(checks, use.Constraint)
+				d.testCheck(ctx, table, use.Constraint)
 			default:
 				object, remedy := zoneRemedy(s, table, use)
 				d.lines = append(d.lines, fmt.Sprintf("database %s: %s uses %s, which the time zone rules %s change; %s",
@@ -56,12 +39,11 @@ func (d definitions) nameChangedZones(ctx context.Context, s *schema.Schema, tab
 			}
 		}
 	}
-	return checks
 }
 
 // changedZoneOf describes a changed zone that a definition names, or takes from a row, or returns "".
 func (d definitions) changedZoneOf(ctx context.Context, table *schema.Table, use zoned.Use) string {
-	changed := d.changedZones()
+	changed := d.changedZones
 	if i := slices.IndexFunc(changed, use.Names); i >= 0 {
 		return changed[i]
 	}

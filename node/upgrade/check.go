@@ -40,14 +40,11 @@ func (u *Upgrade) check(ctx context.Context, r *Result, disk reserve.Disk) (id s
 		u.planComparison(ctx, r)
 	}
 
-	var restoreFlags, verifyFlags []string
+	var restoreFlags []string
 	if u.queries != nil { // the copy will be served
-		restoreFlags = []string{r.testFlag()}
+		restoreFlags = []string{"--test"}
 	}
-	if r.Level >= changesLevel {
-		verifyFlags = []string{"--changes"}
-	}
-	after, err := u.open(ctx, binary{u.Binary, r.Release}, &id, restoreFlags, verifyFlags)
+	after, err := u.open(ctx, binary{u.Binary, r.Release}, &id, restoreFlags...)
 	if err == nil {
 		r.Changes = withoutKnown(after.Changes, before.Changes)
 		r.Messages, r.Bytes = after.Messages, after.Octets
@@ -61,13 +58,11 @@ func (u *Upgrade) check(ctx context.Context, r *Result, disk reserve.Disk) (id s
 
 // openAsToday has the release in use open the copy, and name what fails already. If that is not possible, this
 // binary opens it, and names nothing.
-func (u *Upgrade) openAsToday(ctx context.Context, to Release, id *string) (integrity.Verification, error) {
+func (u *Upgrade) openAsToday(ctx context.Context, to control.Release, id *string) (integrity.Verification, error) {
 	if old, done, err := u.oldBinary(ctx, to); err == nil {
 		defer done()
-		if old.Level >= trialLevel {
-			if found, err := u.open(ctx, old, id, nil, []string{"--changes"}); err == nil {
-				return found, nil
-			}
+		if found, err := u.open(ctx, old, id); err == nil {
+			return found, nil
 		}
 	}
 
@@ -76,7 +71,7 @@ func (u *Upgrade) openAsToday(ctx context.Context, to Release, id *string) (inte
 		return integrity.Verification{}, err
 	}
 
-	found, err := u.open(ctx, binary{path: self}, id, nil, []string{"--changes"}) // see zoned.WithoutStaleIndexes
+	found, err := u.open(ctx, binary{path: self}, id)
 	found.Changes = nil
 	return found, err
 }
@@ -142,8 +137,7 @@ func (u *Upgrade) keysOfCopy() (backup.Keys, error) {
 // newestBackup selects the newest backup without the log after it, which grows between two restores.
 const newestBackup = "9999-12-31"
 
-// copy returns the directory of the restored copy. The releases that compare no answers call it "trial", by which
-// [comparisonAdvice] knows them.
+// copy returns the directory of the restored copy.
 func (u *Upgrade) copy() datadir.Dir { return datadir.Dir(filepath.Join(u.Work, "copy")) }
 
 // restore makes a binary replace the copy with a backup, which migrates it. If *id is empty, it is set to the ID
@@ -170,14 +164,14 @@ func (u *Upgrade) restore(ctx context.Context, binary string, id *string, flags 
 
 // open makes a binary restore the copy, and then verify all of it.
 func (u *Upgrade) open(
-	ctx context.Context, b binary, id *string, restoreFlags, verifyFlags []string,
+	ctx context.Context, b binary, id *string, restoreFlags ...string,
 ) (found integrity.Verification, err error) {
 	u.say("%s opens the copy", cmp.Or(b.Version, b.path))
 	if err := u.restore(ctx, b.path, id, restoreFlags...); err != nil {
 		return found, err
 	}
 
-	err = u.ask(ctx, b.path, &found, append([]string{"verify", "--data", string(u.copy())}, verifyFlags...)...)
+	err = u.ask(ctx, b.path, &found, "verify", "--changes", "--data", string(u.copy()))
 	if len(found.Problems) > 0 {
 		err = errors.New(strings.Join(found.Problems, "; "))
 	}

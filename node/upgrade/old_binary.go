@@ -20,7 +20,7 @@ import (
 // binary is the program of a release.
 type binary struct {
 	path string
-	Release
+	control.Release
 }
 
 func (u *Upgrade) identify(ctx context.Context, path string) (b binary, err error) {
@@ -38,7 +38,7 @@ func (u *Upgrade) identify(ctx context.Context, path string) (b binary, err erro
 
 // oldBinary finds the release in use: the one named by Old, the running node's, this one, or the installed one.
 // Its path is valid until done is called.
-func (u *Upgrade) oldBinary(ctx context.Context, to Release) (old binary, done func(), err error) {
+func (u *Upgrade) oldBinary(ctx context.Context, to control.Release) (old binary, done func(), err error) {
 	if u.Old != "" {
 		old, err = u.identify(ctx, u.Old)
 		return old, func() {}, err

@@ -21,28 +21,30 @@ const (
 	catchUpTime = 10 * time.Second // for a node that is behind when the upgrade begins
 )
 
-func (u *Upgrade) mayBegin(ctx context.Context, to Release) error {
+func (u *Upgrade) mayBegin(ctx context.Context, to control.Release) error {
 	s, err := u.await(ctx, catchUpTime, to, nil)
 	switch {
+	case needsAllStopped(s):
+		return errors.New(allNodesStop)
 	case err != nil:
 		return fmt.Errorf("an upgrade needs all nodes: %w", err)
 	case len(pending(s, to)) == 0:
 		return fmt.Errorf("all nodes run %v already", to)
-	case voters(s) < 3:
+	case s.Quorum.Voters < 3:
 		u.say("with fewer than three voting nodes, mail waits while one restarts")
 	}
 	return nil
 }
 
 // roll upgrades one node at a time, and waits until all nodes are healthy before each.
-func (u *Upgrade) roll(ctx context.Context, to Release) (done []string, err error) {
+func (u *Upgrade) roll(ctx context.Context, to control.Release) (done []string, err error) {
 	for {
 		s, err := u.await(ctx, u.Patience, to, done)
 		left := pending(s, to)
 		if err != nil || len(left) == 0 {
 			return done, err
 		}
-		if left[0].ID == s.Leader && voters(s) > 1 {
+		if left[0].ID == s.Leader && s.Quorum.Voters > 1 {
 			if err := control.NewClient(u.Dir).Ask(ctx, "cluster.transfer", control.Named{},
 				&cluster.Transferred{}); err != nil {
 				u.say("the leader stays, and an election follows its restart: %v", err)
@@ -58,10 +60,10 @@ func (u *Upgrade) roll(ctx context.Context, to Release) (done []string, err erro
 // pending returns the nodes that do not run the release yet, in upgrade order. Non-voters come
 // first, because nothing depends on them. The leader comes last, because an older node cannot load
 // a newer node's state.
-func pending(s cluster.Status, to Release) (left []cluster.NodeStatus) {
+func pending(s cluster.Status, to control.Release) (left []cluster.NodeStatus) {
 	for _, role := range []string{raft.RoleLearner, raft.RoleVoter, raft.RoleLeader} {
 		for _, n := range s.Nodes {
-			if n.Role == role && (Release{n.Version, n.Level}) != to {
+			if n.Role == role && (control.Release{Version: n.Version, Level: n.Level}) != to {
 				left = append(left, n)
 			}
 		}
@@ -85,7 +87,7 @@ func (u *Upgrade) install(ctx context.Context, n cluster.NodeStatus) error {
 
 // await waits until all nodes are healthy and the nodes named in some run the release.
 func (u *Upgrade) await(
-	ctx context.Context, timeout time.Duration, to Release, some []string,
+	ctx context.Context, timeout time.Duration, to control.Release, some []string,
 ) (cluster.Status, error) {
 	for deadline := time.Now().Add(timeout); ctx.Err() == nil; time.Sleep(pollEvery) {
 		s, err := u.healthy(ctx)
@@ -125,14 +127,4 @@ func checkStatus(s cluster.Status) error {
 		return fmt.Errorf("node %s cannot connect to %s; see its log", broken[0].From, broken[0].To)
 	}
 	return nil
-}
-
-// voters counts the voting nodes, because older releases do not report their quorum.
-func voters(s cluster.Status) (count int) {
-	for _, n := range s.Nodes {
-		if n.Role != raft.RoleLearner {
-			count++
-		}
-	}
-	return count
 }

@@ -13,8 +13,10 @@ import (
 	"trivet/internal/feature/encryption"
 	"trivet/internal/node/answers"
 	"trivet/internal/storage/owner"
+	"trivet/node/control"
 	"trivet/node/datadir"
 	"trivet/node/transfer"
+	"trivet/storage/engine"
 )
 
 // Upgrade holds the options of an upgrade.
@@ -40,17 +42,9 @@ type Upgrade struct {
 // workPrefix begins the name of the directory with the copies.
 const workPrefix = "upgrade-"
 
-// Release is the version and feature level that a binary reports.
-type Release struct {
-	Version string `json:"version"`
-	Level   int    `json:"level"`
-}
-
-func (r Release) String() string { return fmt.Sprintf("%s (feature level %d)", r.Version, r.Level) }
-
 // Result is the JSON output of `trivet upgrade`.
 type Result struct {
-	Release
+	control.Release
 	Messages  int64    `json:"messages"`
 	Bytes     int64    `json:"bytes"`
 	Databases int      `json:"databases"`
@@ -68,7 +62,7 @@ func (u Upgrade) Run(ctx context.Context) (r Result, err error) {
 	if u.Binary, err = filepath.Abs(u.Binary); err != nil {
 		return r, err
 	}
-	if err := u.ask(ctx, u.Binary, &r.Release, "version"); err != nil || r.Level == 0 {
+	if err := u.ask(ctx, u.Binary, &r.Release, "version"); err != nil || r.Level < engine.MinLevel {
 		return r, errors.Join(fmt.Errorf("%s is no later release of Trivet", u.Binary), err)
 	}
 	if !u.CheckOnly {
@@ -158,7 +152,7 @@ that may be deleted after a day; later, restore a backup instead.
   4. Join the other nodes with empty data directories: 'trivet cluster invite'.
   5. Schedule the backups, and then the restore tests, with the values of step 1. Run no 'backup schedule'
      without them: it sets the defaults, which can delete older backups.
-  6. Resume the rest that 'trivet waiting' lists (before 0.4.0: that the restore has named).
+  6. Resume the rest that 'trivet waiting' lists.
 `
 
 func (u *Upgrade) say(format string, args ...any) { fmt.Fprintf(u.Progress, format+"\n", args...) }

@@ -21,7 +21,6 @@ type Settings struct {
 	Rspamd    string            `json:"rspamd,omitempty"`
 	Challenge ChallengeSettings `json:"challenge"`
 
-	// These are on in new installations, and off in those from before the settings existed.
 	HoldJunk    bool `json:"hold_junk"`    // junk is not passed on to other servers
 	RequireScan bool `json:"require_scan"` // users cannot send while clamd fails
 }
@@ -59,6 +58,8 @@ func DefaultSettings() Settings {
 		Rate:     300,
 		Challenge: ChallengeSettings{From: 0.5,
 			Keep: Duration(7 * 24 * time.Hour)},
+		HoldJunk:    true,
+		RequireScan: true,
 	}
 }
 

@@ -76,8 +76,8 @@ func (c spamCommands) spamSettingsCommand() *cobra.Command {
 	from := flags.Float64("challenge-from", 0,
 		"probability from which senders are challenged, 0 to 1")
 	flags.Var(&copies, "challenge-keep", "how long a challenged message waits for its sender's answer")
-	flags.Var(&holdJunk, "hold-junk", "hold junk back from forwards, aliases and groups: on or off; on in new installations")
-	flags.Var(&requireScan, "require-scan", "defer users' mail while clamd fails: on or off; on in new installations")
+	flags.Var(&holdJunk, "hold-junk", "hold junk back from forwards, aliases and groups: on or off")
+	flags.Var(&requireScan, "require-scan", "defer users' mail while clamd fails: on or off")
 	cli.HideDefaults(cmd, "hold-junk", "require-scan")
 	cli.HideDefaults(cmd, "greylist", "greylist-delay", "greylist-window", "greylist-keep", "challenge-keep")
 

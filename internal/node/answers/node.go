@@ -80,21 +80,6 @@ func (n Node) ask(ctx context.Context, q *Query, limit time.Duration) answer {
 	return a
 }
 
-// Refusal returns the SQLSTATE with which the node refuses to prepare an operator's statement, or "". It runs nothing.
-func (n Node) Refusal(ctx context.Context, database, sql string) string {
-	conn, err := n.connect(ctx, &Query{database: database})
-	if err != nil {
-		return ""
-	}
-	defer conn.Close(ctx)
-
-	_, err = conn.Prepare(ctx, "", sql, nil)
-	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return refusal.Code
-	}
-	return ""
-}
-
 var errNoLogin = errors.New("its owner cannot log in to the copy")
 
 func (n Node) connect(ctx context.Context, q *Query) (*pgconn.PgConn, error) {
@@ -113,7 +98,7 @@ func (n Node) connect(ctx context.Context, q *Query) (*pgconn.PgConn, error) {
 		if q.logsIn {
 			return new(net.Dialer).DialContext(ctx, "tcp", n.Listener)
 		}
-		return control.NewClient(n.Dir).Upgrade(ctx, control.PathSQL, control.UpgradeSQL)
+		return control.NewClient(n.Dir).OfAnyRelease().Upgrade(ctx, control.PathSQL, control.UpgradeSQL)
 	}
 
 	if q.logsIn {

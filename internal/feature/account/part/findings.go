@@ -38,7 +38,6 @@ func (p Accounts) checks() []feature.Check {
 		{Topic: health.Account, Run: check("mail-unread", p.unreadAddresses), Slow: true},
 		{Topic: health.Automation, Run: check("handler-unfed", p.unfedHandlers)},
 		{Topic: health.Automation, Run: check("sender-disabled", p.disabledSenders)},
-		{Topic: health.Account, Run: p.changedMeanings, Slow: true},
 		{Topic: health.Account, Run: p.importedPasswords},
 		{Topic: health.Account, Run: p.partialCRAM},
 		{Topic: health.Setup, Run: check("capability-unknown", p.unknownCapabilities), Slow: true},
