@@ -40,7 +40,7 @@ func Segments(c Collection) []string {
 // Passes reports whether a departure gives one of the user's collections to the successor: it is shared, and under
 // no legal hold. A default collection is personal unless others may write to it.
 func (u *User) Passes(ctx context.Context, c Collection) (bool, error) {
-	if c.Owner != u.Account.ID || strings.HasPrefix(c.Slug, keptSlug) || !u.store.KnowsTeams() {
+	if c.Owner != u.Account.ID || strings.HasPrefix(c.Slug, keptSlug) {
 		return false, nil
 	}
 	if err := u.store.CheckRemove(ctx, c.ID); permanent(err) {

@@ -7,7 +7,6 @@ import (
 
 	"trivet/storage"
 	"trivet/storage/collection"
-	"trivet/storage/storagetest"
 )
 
 // rota returns a calendar of Ann's with shares, and makes her a disabled account.
@@ -91,16 +90,4 @@ func TestAuditLogNamesLeaversOfAnEarlierRelease(t *testing.T) {
 	f.leavesToColleagues(f.ann)
 	f.ann.Account.Disabled = true
 	f.leavesToColleagues(f.ann, `"Rota", which bob@example.org now owns`)
-}
-
-func TestReadOnlyCalendarWaitsForOlderNodes(t *testing.T) {
-	f := newFixture(t)
-	id := f.rota(collection.Share{Grantee: bob, Access: collection.Read})
-	f.offboard(f.ann)
-	f.SetLevel(19)
-
-	if err := storagetest.ErrorOf(f.ann.LeaveToColleagues(f.ctx)); storage.KindOf(err) != storage.KindUnavailable {
-		t.Errorf("got %v, want a refusal, since an older node would let Bob write", err)
-	}
-	f.hasAccess(f.ann, id, collection.Own)
 }

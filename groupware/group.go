@@ -48,7 +48,7 @@ func (t *transaction) onlyByMail(c *calendar.Calendar) bool {
 		members += len(t.members(group))
 	}
 
-	return t.cfg.Admits == nil || !t.store.KnowsTeams() || members > 0 && (members > maxMembers ||
+	return t.cfg.Admits == nil || members > 0 && (members > maxMembers ||
 		members*len(t.shownTo(c, "").Bytes()) > maxMemberBytes || members*len(c.Events()) > maxMemberLines)
 }
 

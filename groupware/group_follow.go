@@ -13,10 +13,6 @@ import (
 // FollowGroups gives the current meetings of groups to their new members, and cancels them for those who have
 // left. It sends no mail. A meeting that fails holds up no other.
 func (s *Service) FollowGroups(ctx context.Context) (failed error) {
-	if !s.store.KnowsTeams() {
-		return nil
-	}
-
 	p := s.newPeople(ctx)
 	events, err := s.store.GroupEvents(ctx, p.Now)
 	for _, e := range events {

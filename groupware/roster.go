@@ -29,7 +29,7 @@ func viaGroup(p calendar.Person) bool { return p.Param(groupParam) != "" }
 func (p *people) members(address string) []string {
 	group := p.party(address).group
 	found, known := p.groups[group]
-	if !known && group != "" && p.err == nil && p.store.KnowsTeams() {
+	if !known && group != "" && p.err == nil {
 		if owners := p.party(address).alias; owners != nil {
 			found, p.err = p.peopleAmong(owners)
 		} else {

@@ -57,10 +57,6 @@ func New(cfg Config) *Service {
 		importing: semaphore.NewWeighted(MaxFile)}
 }
 
-// Available reports whether the cluster's feature level supports collections. Until it does,
-// nothing can be saved.
-func (s *Service) Available() bool { return s.store.Available() }
-
 // User is one account's view of the service.
 type User struct {
 	Account storage.Account
@@ -120,14 +116,10 @@ func (s *Service) resolve(ctx context.Context, address string) (p party, err err
 	return p, err
 }
 
-// aliasLevel is the feature level from which an alias for several accounts is invited as a group is. An older leader
-// would take it for a group that is gone.
-const aliasLevel = 19
-
 // aliasParty completes the party of an address that leads to several accounts.
 func (s *Service) aliasParty(r storage.Recipient, p party) party {
 	i := slices.IndexFunc(r.Route, func(step route.Step) bool { return len(step.Next) > 1 })
-	if i < 0 || r.Route[i].Kind != route.Alias || len(r.Groups) > 0 || s.cfg.Store.Level() < aliasLevel {
+	if i < 0 || r.Route[i].Kind != route.Alias || len(r.Groups) > 0 {
 		return party{reachable: p.reachable}
 	}
 	return party{reachable: p.reachable, leaves: p.leaves, group: r.Route[i].Address, alias: r.Owners}

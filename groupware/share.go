@@ -85,10 +85,7 @@ func (u *User) Share(
 
 // checkGroup returns an error if a collection cannot be shared with a group.
 func (u *User) checkGroup(c Collection, group string) error {
-	switch {
-	case !u.store.KnowsTeams():
-		return invalid("upgrade all nodes before you share with a group")
-	case textutil.DomainOf(group) != textutil.DomainOf(c.OwnerAddress):
+	if textutil.DomainOf(group) != textutil.DomainOf(c.OwnerAddress) {
 		return denied("share with a group of the owner's domain")
 	}
 	return nil

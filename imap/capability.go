@@ -48,9 +48,7 @@ func (s *session) capabilities() string {
 		if s.jmapURL() != "" {
 			names = append(names, "JMAPACCESS")
 		}
-		if s.urls.Offered() {
-			names = append(names, "URLAUTH")
-		}
+		names = append(names, "URLAUTH")
 
 		if !s.Can("LITERAL+") { // a server announces one of the two (RFC 7888 section 5); both forms are read either way
 			names = append(names, "LITERAL-")

@@ -57,7 +57,6 @@ type Store interface {
 	Expunge(ctx context.Context, mailbox int64, uids []storage.Range) ([]uint32, error)
 	Excerpts(kind string) *storage.Excerpts
 	AccountByAddress(ctx context.Context, address string) (storage.Account, error)
-	KeepsURLKeys() bool
 	URLKey(ctx context.Context, account, mailbox int64) ([]byte, error)
 	MakeURLKey(ctx context.Context, account, mailbox int64, replace bool) ([]byte, error)
 	RemoveURLKeys(ctx context.Context, account int64) error

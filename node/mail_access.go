@@ -92,7 +92,7 @@ func sessionGauge[S interface {
 // jmapURL returns the JMAP session for an IMAP login, or "" if its credential would not work there.
 func (n *Node) jmapURL(ctx context.Context, who auth.Identity) string {
 	url, err := n.PageURL(jmap.SessionPath)
-	if err != nil || n.Store.Level() < jmap.Level {
+	if err != nil {
 		return ""
 	}
 

@@ -23,6 +23,10 @@ var nullAccount = storage.Recipient{Local: true, Accounts: []storage.Account{{ID
 
 func (nullStore) Resolve(context.Context, string) (storage.Recipient, error) { return nullAccount, nil }
 
+func (nullStore) ResolveAvoiding(context.Context, string, []string) (storage.Recipient, error) {
+	return nullAccount, nil
+}
+
 func (nullStore) PrepareScanned(_ context.Context, r io.Reader, _ *message.Message) (*storage.Content, error) {
 	_, err := io.Copy(io.Discard, struct{ io.Reader }{r})
 	return new(storage.Content), err

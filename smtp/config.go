@@ -107,6 +107,8 @@ type Store interface {
 	// Resolve returns where mail to an address goes. It is called for every RCPT, on the session's
 	// goroutine.
 	Resolve(ctx context.Context, address string) (storage.Recipient, error)
+	// ResolveAvoiding is like Resolve, but leaves out the groups that have refused a message.
+	ResolveAvoiding(ctx context.Context, address string, closed []string) (storage.Recipient, error)
 	// Domains lists the hosted domains.
 	Domains(ctx context.Context) ([]storage.Domain, error)
 	// PrepareScanned reads a message to its end, or returns the first error of r. scanned is the

@@ -62,6 +62,11 @@ func newFakeStore() *fakeStore {
 	}
 }
 
+// ResolveAvoiding is Resolve, since the store has no groups.
+func (f *fakeStore) ResolveAvoiding(ctx context.Context, address string, _ []string) (storage.Recipient, error) {
+	return f.Resolve(ctx, address)
+}
+
 func (f *fakeStore) Resolve(_ context.Context, address string) (storage.Recipient, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

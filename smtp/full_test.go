@@ -136,6 +136,8 @@ func TestMemberWhoIsGoneIsReported(t *testing.T) {
 	f.must(f.store.SetForward(t.Context(),
 		storage.Forward{Address: "alice@example.org", Targets: both}))
 	f.must(f.store.RemoveAccount(t.Context(), "bob@example.org"))
+	f.must(f.store.RaiseLevel(t.Context(), storage.Level))
+
 	f.accepts(t, "ann@shop.test", "team@example.org", "Subject: x\r\n\r\nx")
 	f.accepts(t, "ann@shop.test", "alice@example.org", "Subject: x\r\n\r\nx")
 

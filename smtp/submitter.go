@@ -65,7 +65,6 @@ func (c *Config) submitConfig() submit.Config {
 	}
 
 	// The released Store interface lacks these methods.
-	out.Directory, _ = out.Store.(submit.Directory)
 	out.Preferences, _ = out.Store.(notice.Store)
 	if store, ok := out.Store.(interface{ Scripts() *scripts.Store }); ok {
 		out.Scripts = store.Scripts()

@@ -45,8 +45,7 @@ func (h *Head) unmarshal(b []byte) error {
 	return nil
 }
 
-// marshalHead serialises the head, followed by the weights. Releases before feature level 12 can
-// read it only if there are none.
+// marshalHead serialises the head, followed by the weights. A model from before feature level 12 has none.
 func (m *Model) marshalHead() []byte { return m.weights.appendTo(m.marshal()) }
 
 // unmarshalHead parses the output of marshalHead.

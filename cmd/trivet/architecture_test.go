@@ -101,9 +101,8 @@ func TestImports(t *testing.T) {
 
 // mayDeliver matches the files that may take a side entrance: the one path of mail, and the state below it.
 var mayDeliver = regexp.MustCompile(`^(internal/mail/submit|storage/(queue|mailbox)|` + testkit + `)/|^(` + strings.Join([]string{
-	`smtp/repeat.go`,                        // calls submit's Deliver
-	`storage/spam/kept_copy.go`,             // applies the release of older nodes
-	`internal/feature/challenge/service.go`, // proposes that release beside them
+	`smtp/repeat.go`,         // calls submit's Deliver
+	`storage/spam/replay.go`, // applies the releases in old logs
 }, "|") + `)$`)
 
 // sideEntrances returns the places in a file that make a delivery, or store mail past rules, scripts and forwards.
@@ -126,8 +125,7 @@ func sideEntrances(file *ast.File) (found []token.Pos) {
 				found = append(found, n.Pos())
 			}
 		case *ast.CallExpr:
-			if call, ok := n.Fun.(*ast.SelectorExpr); ok && (isNamed(call, "Deliver", "DeliverAll", "AddItem") ||
-				isNamed(call, "ReleaseCopy") && !isNamed(call.X, "backend")) {
+			if call, ok := n.Fun.(*ast.SelectorExpr); ok && isNamed(call, "Deliver", "DeliverAll", "AddItem") {
 				found = append(found, n.Pos())
 			}
 		}

@@ -144,11 +144,6 @@ func (m *mirroring) refresh(ctx context.Context) (user string, _ error) {
 		return "", err
 	}
 
-	if m.Follow && state.Level < mirror.FollowLevel {
-		return "", &storage.Error{Op: "follow the source", Kind: storage.KindUnavailable,
-			Hint: fmt.Sprintf("this needs feature level %d; upgrade all nodes", mirror.FollowLevel)}
-	}
-
 	m.changed, m.records, m.mailboxes = state.Changed, map[string]mirror.Folder{}, map[int64]mirror.Mailbox{}
 	for _, f := range state.Folders {
 		m.records[f.Name] = f
@@ -390,7 +385,7 @@ func (m *mirroring) items(ctx context.Context, box mirror.Mailbox) (all []mirror
 			return all, err
 		}
 
-		if !m.changed && !m.Follow { // all are the source's, which a node of release 0.6.0 does not say
+		if !m.changed && !m.Follow { // all are the source's, though release 0.6.0 has not recorded that for all
 			for i := range page {
 				page[i].Origin = page[i].UID
 			}

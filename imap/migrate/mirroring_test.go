@@ -310,35 +310,6 @@ func TestMirrorKeepsMessagesOfUnrecordedOrigin(t *testing.T) {
 	p.follows("INBOX m3, INBOX m4, INBOX m6, INBOX m7, INBOX x, Work w1*")
 }
 
-// olderNode is a node of release 0.6.0, which tells no level and no origins.
-type olderNode struct{ mirror.Target }
-
-func (o olderNode) State(ctx context.Context) (mirror.State, error) {
-	state, err := o.Target.State(ctx)
-	state.Level = 0
-	return state, err
-}
-
-func (o olderNode) Items(ctx context.Context, mailbox int64, from uint32) ([]mirror.Item, error) {
-	items, err := o.Target.Items(ctx, mailbox, from)
-	for i := range items {
-		items[i].Origin = 0
-	}
-	return items, err
-}
-
-func TestMirrorIntoAnOlderNode(t *testing.T) {
-	p := newMirrorPair(t)
-	p.wrap = func(to mirror.Target) mirror.Target { return olderNode{to} }
-	p.same()
-
-	p.old.do("SELECT INBOX", "UID MOVE 1 Work", `UID STORE 3 +FLAGS (\Seen)`)
-	if r, err := p.try(Options{}, MirrorOptions{Follow: true}); r.Messages > 0 || !strings.Contains(fmt.Sprint(err), "upgrade all nodes") {
-		t.Errorf("Follow is not refused at once: %+v, %v", r, err)
-	}
-	p.same()
-}
-
 func TestMirrorThatFollowsHasDoubts(t *testing.T) {
 	for doubt, mishap := range map[string]func(*account){
 		"INBOX at the source was emptied of its 3 messages": func(a *account) { a.expunge("INBOX", "1:*") },

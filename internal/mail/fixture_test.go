@@ -38,7 +38,7 @@ type sentMessage struct {
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{Fixture: storagetest.NewFixture(t), t: t, ctx: t.Context()}
 	f.Service = submit.New(submit.Config{Logger: slog.New(slog.DiscardHandler), Clock: f.Clock.Now,
-		Store: f.Store, Directory: f.Store, Preferences: f.Store, Scripts: f.Store.Scripts()})
+		Store: f.Store, Preferences: f.Store, Scripts: f.Store.Scripts()})
 	f.service = New(Config{Store: f.Store, Index: f.MailIndex, Sender: f, Now: f.Clock.Now,
 		Logger: slog.New(slog.DiscardHandler)})
 	f.ann = f.service.For(f.AddAccount("ann@example.org"))
@@ -109,9 +109,9 @@ func (f *fixture) put(u *User, mailbox, name, parent string, fields ...string) R
 		fields = append(fields, "In-Reply-To: <"+parent+"@x>")
 	}
 	fields = append(fields, "From: dave@x.example", "Subject: "+name, "Message-ID: <"+name+"@x>")
-	content := f.Content([]byte(strings.Join(fields, "\r\n") + "\r\n\r\nText.\r\n"))
+	raw := []byte(strings.Join(fields, "\r\n") + "\r\n\r\nText.\r\n")
 	id := f.mailbox(u, mailbox)
-	return Ref{id, must(f.Append(f.ctx, id, content, 0, nil, f.Clock.Now())).UID}
+	return Ref{id, must(f.AppendAtLevel(id, raw, f.Clock.Now()))}
 }
 
 // share gives bob rights in some of ann's mailboxes.

@@ -23,7 +23,7 @@ func Opens(ctx context.Context, s *storage.Store, owner, colleague storage.Accou
 			all = append(all, item)
 		}
 	}
-	if !g.Delegate || !s.Collections.KnowsTeams() {
+	if !g.Delegate {
 		return all, nil
 	}
 
@@ -79,11 +79,7 @@ func (u *User) decideBesides(ctx context.Context, colleague storage.Account, g G
 	if b.items, err = Opens(ctx, state, u.Account, colleague, g); err == nil {
 		b.keep, err = opening.Decide(ctx, b.items)
 	}
-	if b.keep && state.Level() < opening.Level {
-		return b, &storage.Error{Op: "keep closed " + opening.Describe(b.items), Kind: storage.KindUnavailable,
-			Hint: "upgrade all nodes first, or share single folders"}
-	}
 
-	b.keepsClosed = opening.KeepsClosed(ctx) && state.Level() >= opening.Level
+	b.keepsClosed = opening.KeepsClosed(ctx)
 	return b, err
 }

@@ -105,9 +105,8 @@ func TestThreadsSpanMailboxes(t *testing.T) {
 	})
 }
 
-// At feature level 7 nothing is indexed, and there are no states. After the raise, indexed and
-// older mail stand side by side.
-func TestBeforeAndAfterTheIndexExists(t *testing.T) {
+// A backup of feature level 7 is read as it is, and nothing in it is indexed.
+func TestThreadsBeforeTheIndexExists(t *testing.T) {
 	f := newFixture(t)
 	f.SetLevel(7)
 	f.put(f.ann, "Archive", "a1", "")
@@ -116,5 +115,4 @@ func TestBeforeAndAfterTheIndexExists(t *testing.T) {
 	q := Query{Mailboxes: []int64{reply.Mailbox}, Conversations: true, Limit: 9}
 	f.want("list", f.rows(f.ann, q), "b1, a2 of 2")
 	f.want("thread", f.subjects(must(f.ann.Threads(f.ctx, reply))[reply]), "a1 a2")
-	f.want("emails", storage.KindOf(errorOf(f.ann.Emails(f.ctx, f.ann.Account.ID))), storage.KindUnavailable)
 }

@@ -137,9 +137,6 @@ func restoreHook(ctx context.Context, m feature.Missing, h bound[webhook.Hook]) 
 	if m.Foreign {
 		return feature.Omission("its URL and secret are another person's")
 	}
-	if !m.Store.Webhooks.CanAddPaused() {
-		return feature.Omission("upgrade all nodes first")
-	}
 	if h.Value.Source != 0 {
 		d, err := h.current(ctx, m.Store)
 		if err != nil {

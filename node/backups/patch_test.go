@@ -151,16 +151,6 @@ func TestBackupReadsOnlyChangedPages(t *testing.T) {
 	}
 }
 
-func TestNoPatchesBesideOlderReleases(t *testing.T) {
-	f, dir := newPatchFixture(t), t.TempDir()
-	f.SetLevel(pagepatch.Level - 1)
-	f.backUp(dir)
-	f.deliver(1000)
-	if patches := f.backUp(dir); len(patches) > 0 {
-		t.Errorf("patches: %v", patches)
-	}
-}
-
 // TestPatchedBackupsRestore backs up to two destinations in random order, while files grow, shrink
 // and are rewritten.
 func TestPatchedBackupsRestore(t *testing.T) {

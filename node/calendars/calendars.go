@@ -83,12 +83,7 @@ func (p *Part) admits(ctx context.Context, a storage.Account, group string) (boo
 
 func (p *Part) backgroundJobs() []work.Job {
 	job := func(name string, effect work.Effect, every time.Duration, run func(context.Context) error) work.Job {
-		return work.Job{Name: name, Effect: effect, Every: every, Run: func(ctx context.Context) error {
-			if !p.Service.Available() {
-				return nil
-			}
-			return run(ctx)
-		}}
+		return work.Job{Name: name, Effect: effect, Every: every, Run: run}
 	}
 	remind := func(ctx context.Context) error { return p.Service.Remind(ctx, p.cfg.Remind) }
 	repair := func(ctx context.Context) error { return repairCards(ctx, p.Store, p.Service) }

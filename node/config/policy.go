@@ -12,27 +12,10 @@ type givenPolicies struct {
 }
 
 // policyValue marks a setting as a policy: a rule for users, which can also be set for the cluster.
-type policyValue struct {
-	tracked
-	level int
-}
+type policyValue struct{ tracked }
 
-const (
-	// original stands for the level of the policies that every release with policies knows.
-	original = 0
-	// loginPoliciesLevel is the feature level from which all nodes follow the policies login-domain and hide-scram.
-	loginPoliciesLevel = 19
-	// cramNetworksLevel is the feature level from which all nodes follow the policy cram-md5-networks.
-	cramNetworksLevel = 20
-)
-
-// policy declares a policy. Below its feature level the cluster cannot set it, since some node would ignore it.
-func policy(level int, value pflag.Value, given *bool) pflag.Value {
-	return policyValue{tracked{value, given}, level}
-}
-
-// Level returns the feature level that the policy was declared with.
-func (p policyValue) Level() int { return p.level }
+// policy declares a policy.
+func policy(value pflag.Value, given *bool) pflag.Value { return policyValue{tracked{value, given}} }
 
 // Policies returns the settings that can also be set for the cluster. Their values point into s.
 func (s *Settings) Policies() []Key {

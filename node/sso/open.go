@@ -25,9 +25,6 @@ type OAuth struct {
 
 func (s *Service) enableOAuth(ctx context.Context, in OAuth) (out Registered, err error) {
 	const op = "turn OAuth on"
-	if !s.Store.Identities.KeepsDevices() {
-		return out, control.Invalid(op, "this needs feature level %d; upgrade all nodes", newLevel)
-	}
 
 	out.ID = oauth.OpenClient
 	out.Issuer, err = s.ChooseIssuer(ctx, op, in.Issuer)

@@ -12,17 +12,6 @@ import (
 	"trivet/storage"
 )
 
-func TestOAuthNeedsItsLevel(t *testing.T) {
-	f := newFixture(t, newLevel-1)
-	_, err := f.enableOAuth(f.ctx, OAuth{"https://mail.example.org"})
-	f.has(err, "upgrade all nodes")
-	_, err = f.addClient(f.ctx, NewClient{Name: "desk", Redirects: oauth.LoopbackRedirects,
-		Public: true, Mail: true, Issuer: "https://mail.example.org"})
-	f.must(err)
-	_, err = f.rotateKey(f.ctx, Rotation{Revoke: true})
-	f.must(err)
-}
-
 func TestDeviceTokens(t *testing.T) {
 	f := newFixture(t, storage.Level)
 	f.withDirectory("ann")

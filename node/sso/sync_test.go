@@ -48,9 +48,6 @@ func (f fixture) equip(user string) {
 	f.must(f.Store.CreateWebSession(f.ctx, sha256.Sum256([]byte(user)),
 		storage.WebSession{Account: a.ID}, time.Hour))
 	f.must(f.Store.AddAppPassword(f.ctx, a.Address, "phone", "", auth.NoPassword()))
-	if !f.Store.Identities.KeepsDevices() {
-		return
-	}
 	hash := sha256.Sum256([]byte(user))
 	f.must(f.Store.Identities.SetOpenClient(f.ctx, true))
 	f.must(f.Store.PutPending(f.ctx,
@@ -202,17 +199,4 @@ func TestOutageIsReportedUntilItEnds(t *testing.T) {
 	if f.account("ann").Disabled {
 		t.Error("an outage has disabled an account")
 	}
-}
-
-func TestSyncBesideAnEarlierRelease(t *testing.T) {
-	f := newFixture(t, newLevel-1)
-	d := f.withDirectory("cy")
-	f.equip("cy")
-	d.Set(cyDN, "userAccountControl", "514")
-	f.syncs("[cy@example.org] []")
-	f.has(f.credentials("cy"), "0")
-	d.Set(cyDN, "userAccountControl", "512")
-	f.syncs("[] []")
-	f.must(f.bind("cy"))
-	f.has(f.set(kindLDAP, object{"nested_groups": true}), "upgrade all nodes")
 }

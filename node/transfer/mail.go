@@ -109,7 +109,7 @@ func (m *MailImport) mirror(
 		return migrate.Imported{}, config.Usagef("a mirror reads an IMAP server, and runs on a node")
 	}
 
-	conn, err := m.To.dialMirror(ctx, dir, url.Values{})
+	conn, err := m.To.dialMirror(ctx, dir)
 	if err != nil {
 		return migrate.Imported{}, err
 	}
@@ -171,16 +171,15 @@ type Account struct {
 	Secret  string
 }
 
-func (a Account) dialMirror(ctx context.Context, dir datadir.Dir, query url.Values) (net.Conn, error) {
-	query.Set("account", a.Address)
-	return control.NewClient(dir).Upgrade(ctx, link.Path+"?"+query.Encode(), link.Protocol)
+func (a Account) dialMirror(ctx context.Context, dir datadir.Dir) (net.Conn, error) {
+	return control.NewClient(dir).Upgrade(ctx, link.Path+"?account="+url.QueryEscape(a.Address), link.Protocol)
 }
 
 // mirroredUser returns the user whose mailbox the account mirrors, or "".
 func (a Account) mirroredUser(ctx context.Context, dir datadir.Dir) (string, error) {
-	conn, err := a.dialMirror(ctx, dir, url.Values{link.AnyLevel: {""}})
+	conn, err := a.dialMirror(ctx, dir)
 	switch kind := storage.KindOf(err); {
-	case kind == storage.KindNotFound, kind == storage.KindInvalid: // no such mail account, or a node without mirrors
+	case kind == storage.KindNotFound, kind == storage.KindInvalid: // no such mail account
 		return "", nil
 	case err != nil:
 		return "", err

@@ -8,36 +8,28 @@ import (
 	"testing"
 
 	"trivet/imap/migrate"
-	"trivet/internal/feature/mirror"
 	"trivet/internal/feature/mirror/link"
 	mirrorpart "trivet/internal/feature/mirror/part"
 	"trivet/node/control"
 	"trivet/node/datadir"
 	"trivet/node/nodetest"
 	"trivet/storage"
-	"trivet/storage/storagetest"
 )
 
 func TestImportStartsOnlyIfItIsKnownToDoubleNoMirror(t *testing.T) {
 	t.Parallel()
 	const started = "the import has started"
 
-	mirrorsAt := func(level int) http.HandlerFunc {
-		n, mux := nodetest.Replica(t), http.NewServeMux()
-		(&storagetest.Fixture{Store: n.Store, T: t, Dir: string(n.Dir)}).SetLevel(level)
-		mirrorpart.Feature(n).Streams(mux)
-		return mux.ServeHTTP
-	}
-	current := mirrorsAt(mirror.Level)
+	streams := http.NewServeMux()
+	mirrorpart.Feature(nodetest.Replica(t)).Streams(streams)
+	current := streams.ServeHTTP
 
 	for name, c := range map[string]struct {
 		mirrors       http.HandlerFunc
 		account, want string
 	}{
-		"no mirror":     {current, "admin", started},
-		"no account":    {current, "nobody", started},
-		"a low level":   {mirrorsAt(mirror.Level - 1), "admin", started},
-		"an older node": {control.Handler(nil, nil).ServeHTTP, "admin", started},
+		"no mirror":  {current, "admin", started},
+		"no account": {current, "nobody", started},
 		"an election": {func(w http.ResponseWriter, _ *http.Request) {
 			control.Respond(w, nil, &storage.Error{Op: "reach the cluster", Kind: storage.KindUnavailable})
 		}, "admin", "reach the cluster"},

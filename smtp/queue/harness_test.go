@@ -568,5 +568,5 @@ func newCertificate(t testing.TB, names ...string) (tls.Certificate, *x509.CertP
 // submitter returns a service that delivers the queue's own mail into the fixture's store.
 func (f *fixture) submitter() *submit.Service {
 	return submit.New(submit.Config{Hostname: "mail.example.org", Node: "one", Logger: slog.New(slog.DiscardHandler),
-		Clock: f.clock.Now, Store: f.Store, Directory: f.Store, Preferences: f.Store, Scripts: f.Store.Scripts()})
+		Clock: f.clock.Now, Store: f.Store, Preferences: f.Store, Scripts: f.Store.Scripts()})
 }

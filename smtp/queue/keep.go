@@ -52,7 +52,7 @@ func (f *failure) settle(ctx context.Context, kind storage.Notice) (settled bool
 	switch {
 	case err != nil:
 		return false, err
-	case kind == storage.NoticeDelayed && served && f.queue.cfg.Store.Level() >= keeper.Level:
+	case kind == storage.NoticeDelayed && served:
 		return true, f.tell(ctx, nil, f.reports)
 	case kind == storage.NoticeDelayed:
 		return false, nil
@@ -216,7 +216,7 @@ func (q *Queue) keepers(ctx context.Context, c storedqueue.Custody) ([]storage.A
 	if err != nil {
 		return nil, err
 	}
-	return q.cfg.Store.Keepers(ctx, by.Address, 0)
+	return q.cfg.Store.Keepers(ctx, by.Address)
 }
 
 // kept returns the message that is in custody, without the bounce that may enclose it.

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"fmt"
-	"maps"
 	"slices"
 
 	"trivet/internal/base/textutil"
@@ -20,7 +18,7 @@ func (f *failure) keepers(ctx context.Context) (by mailroute.Step, _ []storage.A
 		return by, nil, err
 	}
 
-	keepers, err := f.keepersWithRoom(ctx, by.Address)
+	keepers, err := f.queue.cfg.Store.Keepers(ctx, by.Address)
 	return by, keepers, err
 }
 
@@ -58,7 +56,7 @@ func (f *failure) notes(ctx context.Context, by mailroute.Step, keepers []storag
 		return all, nil
 	}
 
-	postmasters, err := f.queue.cfg.Store.Keepers(ctx, "@"+textutil.DomainOf(by.Address), 0)
+	postmasters, err := f.queue.cfg.Store.Keepers(ctx, "@"+textutil.DomainOf(by.Address))
 	for _, a := range postmasters {
 		if !told[a.ID] {
 			add(a, keepers[i])
@@ -89,17 +87,6 @@ func (f *failure) items(ctx context.Context, by mailroute.Step, fate keeper.Fate
 	return all, nil
 }
 
-// keepersWithRoom returns the keepers of an address. Older nodes store nothing above a quota, so beside them it
-// passes over keepers who have neither the message nor room for it.
-func (f *failure) keepersWithRoom(ctx context.Context, address string) ([]storage.Account, error) {
-	store := f.queue.cfg.Store
-	keepers, err := store.Keepers(ctx, address, 0)
-	if err != nil || store.Level() >= keeper.Level || slices.ContainsFunc(keepers, func(a storage.Account) bool { return f.arrival.Has(a.ID) }) {
-		return keepers, err
-	}
-	return store.Keepers(ctx, address, f.message.Size)
-}
-
 // shownForwarder returns the name of the address that has passed the message on, as far as it is known and no
 // sender has chosen it.
 func (f *failure) shownForwarder(by mailroute.Step) string {
@@ -114,29 +101,5 @@ func (f *failure) shownForwarder(by mailroute.Step) string {
 
 // tell adds notes to the keepers' next notices, and settles some reports.
 func (f *failure) tell(ctx context.Context, notes []keeper.Note, reports []storage.QueueReport) error {
-	if f.queue.cfg.Store.Level() >= keeper.Level {
-		return f.queue.cfg.Store.NoteForKeepers(ctx, sha256.Sum256(append(f.id[:], "noted"...)), notes, reports)
-	}
-
-	// Older nodes cannot collect notes.
-	byAccount := map[int64][]keeper.Note{}
-	for _, n := range notes {
-		byAccount[n.Account] = append(byAccount[n.Account], n)
-	}
-	for _, id := range slices.Sorted(maps.Keys(byAccount)) {
-		account, err := f.queue.cfg.Store.Account(ctx, id)
-		if err != nil {
-			return err
-		}
-		if err := f.cfg.Submitter.TellKeeper(ctx, sha256.Sum256(fmt.Append(f.id[:], "kept", id)), account, keeper.Notice{Notes: byAccount[id]}); err != nil {
-			return err
-		}
-	}
-
-	var ids []int64
-	for _, r := range reports {
-		ids = append(ids, r.Recipient)
-	}
-	_, err := f.cfg.Store.ChangeQueue(ctx, storage.QueueMute, ids)
-	return err
+	return f.queue.cfg.Store.NoteForKeepers(ctx, sha256.Sum256(append(f.id[:], "noted"...)), notes, reports)
 }

@@ -49,7 +49,7 @@ func (f *failure) notesOfRefusal(ctx context.Context, r storage.QueueRecipient) 
 	if err != nil {
 		return nil, err
 	}
-	postmasters, err := f.queue.cfg.Store.Keepers(ctx, "@"+textutil.DomainOf(by.Address), 0)
+	postmasters, err := f.queue.cfg.Store.Keepers(ctx, "@"+textutil.DomainOf(by.Address))
 	if err != nil {
 		return nil, err
 	}

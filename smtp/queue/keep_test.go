@@ -110,21 +110,3 @@ func TestUserKeepsTheBounceOfAColleaguesForward(t *testing.T) {
 		t.Errorf("the mailbox has %.600q, and the notes say %q; want the bounce and a note", stored, f.fates())
 	}
 }
-
-// olderStore is that of a cluster with a node of 0.5.0.
-type olderStore struct{ *storage.Store }
-
-func (olderStore) Level() int { return keeper.Level - 1 }
-
-func TestKeeperIsToldBesideOlderNodes(t *testing.T) {
-	f := newFixture(t)
-	f.smarthost(storage.QueueRoute{}, answering("RCPT", "550 5.1.1 No such user"))
-	f.passOn(foreignMessage, "carl@example.com", storage.NotifyNever)
-	f.start(func(c *Config) { c.Store = olderStore{f.Store} })
-	f.drained()
-
-	stored := f.inbox()
-	if len(stored) != 2 || stored[0] != foreignMessage || !strings.Contains(stored[1], "Subject: Kept here: 1") || f.fates() != "" {
-		t.Errorf("the mailbox has %.600q, and the notes say %q; want the message, a notice and no note", stored, f.fates())
-	}
-}

@@ -69,7 +69,7 @@ func (w *worker) keepersOfWaiting(r storage.QueueRecipient) ([]storage.Account, 
 
 	for _, step := range way {
 		if step.Account != 0 {
-			return w.q.cfg.Store.Keepers(w.ctx, step.Address, 0)
+			return w.q.cfg.Store.Keepers(w.ctx, step.Address)
 		}
 	}
 	return nil, nil

@@ -49,11 +49,9 @@ type Store interface {
 	TLSDomains(ctx context.Context, before int64, limit int) ([]string, error)
 	TLSCounts(ctx context.Context, before int64, domain string) ([]storage.TLSCount, error)
 	ForgetTLS(ctx context.Context, before int64, domain string) error
-	Keepers(ctx context.Context, address string, size int64) ([]storage.Account, error)
+	Keepers(ctx context.Context, address string) ([]storage.Account, error)
 	Arrival(ctx context.Context, c storedqueue.Custody) (keeper.Arrival, error)
 	NoteForKeepers(ctx context.Context, id [32]byte, notes []keeper.Note, reports []storage.QueueReport) error
-	Account(ctx context.Context, id int64) (storage.Account, error)
-	Level() int
 	RetryMailboxes(ctx context.Context) error
 	RevokeOrphans(ctx context.Context, node string, inUse func(token uint64) bool) (int, error)
 }

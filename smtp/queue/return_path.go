@@ -10,8 +10,6 @@ import (
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/bounce"
 	"trivet/internal/mail/envelope"
-	"trivet/internal/mail/keeper"
-	mailroute "trivet/internal/mail/route"
 	"trivet/storage"
 )
 
@@ -61,7 +59,7 @@ func (q *Queue) keeperPath(ctx context.Context, m storage.QueueMessage, r storag
 	}
 
 	keepers, err := q.keepers(ctx, m.Custody)
-	if err != nil || len(keepers) == 0 || q.cfg.KeeperAddress == nil || q.cfg.Store.Level() < mailroute.KeeperLevel {
+	if err != nil || len(keepers) == 0 || q.cfg.KeeperAddress == nil {
 		return m.Sender, err
 	}
 
@@ -82,7 +80,7 @@ func (q *Queue) keeperPath(ctx context.Context, m storage.QueueMessage, r storag
 // keeperAddress returns the local part of a keeper's return address. Colleagues on a server that shares the
 // domain may send automatic replies through it, as they could with a mailbox here.
 func (q *Queue) keeperAddress(ctx context.Context, m storage.QueueMessage, r storage.QueueRecipient, account int64) (string, error) {
-	if m.Custody.For != "" || r.Junk() || q.cfg.Store.Level() < keeper.Level {
+	if m.Custody.For != "" || r.Junk() {
 		return q.cfg.KeeperAddress(ctx, account)
 	}
 

@@ -17,7 +17,7 @@ type rewind struct {
 
 // rewind lets the schedules that ran under a clock far ahead continue from now.
 func (s *Store) rewind(ctx context.Context, _ bool) error {
-	if !s.engine.MayExpire() || !s.engine.Allows(kindRewind, 1) {
+	if !s.engine.MayExpire() {
 		return nil
 	}
 	b := rewind{s.engine.Now().Add(rewindFrom).UnixMilli()}

@@ -35,7 +35,7 @@ func (b createInvitation) Layout() uint8 {
 func (s *Store) CreateInvitation(
 	ctx context.Context, hash [sha256.Size]byte, expires time.Time, replica bool,
 ) error {
-	keep := !s.engine.MayExpire() && s.engine.Allows(kindCreateInvitation, 2)
+	keep := !s.engine.MayExpire()
 	return s.engine.Decide(ctx, kindCreateInvitation,
 		createInvitation{hash[:], expires.UnixMilli(), replica, keep})
 }

@@ -15,15 +15,9 @@ type HandOver struct {
 	Properties map[string]string `cbor:"4,keyasint"` // all that the new owner is to have
 }
 
-// readOnlyLevel is the feature level from which all nodes heed [PropertyReadOnly].
-const readOnlyLevel = 20
-
 // HandOver gives a collection with its objects and shares to another account. It deletes the earlier versions,
 // which only the former owner could see.
 func (s *Store) HandOver(ctx context.Context, h HandOver) error {
-	if h.Properties[PropertyReadOnly] != "" && s.engine.Level() < readOnlyLevel {
-		return engine.Fail("keep it for its readers", engine.KindUnavailable, "upgrade all nodes first, or remove its shares")
-	}
 	return conflictIn(s.engine.Decide(ctx, kindHandOver, h))
 }
 

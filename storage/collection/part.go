@@ -35,9 +35,6 @@ func New(e *engine.Engine, q *queue.Store) *Store {
 	return s
 }
 
-// Available reports whether the cluster's feature level supports collections.
-func (s *Store) Available() bool { return s.engine.Allows(kindChange, 1) }
-
 // commands lists this part's Raft commands and their numbers in the log.
 var commands engine.Commands
 

@@ -3,7 +3,6 @@ package collection
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"zombiezen.com/go/sqlite"
 
@@ -50,12 +49,6 @@ type share struct {
 // SetShare grants or revokes access to a collection. The grantee must be in canonical form. Less than [Write] also
 // ends the access of one of [Store.Delegates].
 func (s *Store) SetShare(ctx context.Context, id int64, to Share) error {
-	if to.Access < Write && s.engine.Level() < opening.Level {
-		if delegates, err := s.Delegates(ctx, id); err != nil || slices.Contains(delegates, to.Grantee) {
-			return cmp.Or(err, error(engine.Fail("close the calendar for "+to.Grantee, engine.KindUnavailable,
-				"it comes with the right to send; end that right, or upgrade all nodes first")))
-		}
-	}
 	return s.engine.Decide(ctx, kindShare, share{id, to.Grantee, to.Access})
 }
 

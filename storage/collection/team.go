@@ -13,9 +13,6 @@ import (
 // teamLevel is the feature level from which collections know groups, and can change their owner.
 const teamLevel = 18
 
-// KnowsTeams reports whether all nodes know groups, and [Store.HandOver].
-func (s *Store) KnowsTeams() bool { return s.engine.Allows(kindHandOver, 1) }
-
 // Members returns the addresses of the accounts in a group that attend its meetings: no rooms, resources or
 // programs.
 func (s *Store) Members(ctx context.Context, group string) ([]string, error) {

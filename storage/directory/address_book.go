@@ -16,6 +16,7 @@ const directoryLevel = 9
 // unlistingLevel is the feature level at which [unlistOlderDomains] runs.
 const unlistingLevel = 11
 
+// hasDirectories is false in an old backup, whose state is read without being raised.
 func (l Lists) hasDirectories() bool { return l.engine.Level() >= directoryLevel }
 
 // unlistOlderDomains keeps the directory off for domains from a release that had none. A state that
@@ -97,9 +98,6 @@ func (l Lists) SetDirectory(ctx context.Context, domain string, on bool) error {
 	domain, err := CanonicalDomain(domain)
 	if err != nil {
 		return err
-	}
-	if !on && !l.hasDirectories() { // it is off, and stays so when the level is raised
-		return nil
 	}
 	return l.engine.Decide(ctx, kindSetDirectory, setDirectory{domain, on})
 }

@@ -247,7 +247,7 @@ func (s *Store) CreateAlias(ctx context.Context, address string, targets []strin
 // together with the domain.
 func (s *Store) CreateDomainAlias(
 	ctx context.Context, address string, targets []string) (Alias, error) {
-	return s.createAlias(ctx, address, targets, s.engine.Allows(kindCreateAlias, 2))
+	return s.createAlias(ctx, address, targets, true)
 }
 
 func (s *Store) createAlias(

@@ -10,11 +10,10 @@ import (
 )
 
 // Keepers returns the people who look after the mail that a hosted address cannot or must not pass on: the
-// account itself, the accounts of an alias, or the owner of a group. If none of them can log in, or has room
-// for size bytes, they are the postmasters of its domain, or else an administrator. But without a size, a
-// disabled account that has no successor keeps its own mail. The address may be empty, or only "@DOMAIN".
-// Keepers is for Trivet's own packages, and may change.
-func (s *Store) Keepers(ctx context.Context, address string, size int64) ([]Account, error) {
+// account itself, the accounts of an alias, or the owner of a group. If none of them can log in, they are
+// the postmasters of its domain, or else an administrator. But a disabled account that has no successor keeps
+// its own mail. The address may be empty, or only "@DOMAIN".
+func (s *Store) Keepers(ctx context.Context, address string) ([]Account, error) {
 	administrators, err := engine.List(ctx, s.engine,
 		"SELECT address FROM account WHERE admin AND NOT service ORDER BY id", engine.FirstText)
 	if err != nil {
@@ -31,11 +30,11 @@ func (s *Store) Keepers(ctx context.Context, address string, size int64) ([]Acco
 			unfit = slices.Clone(accounts)
 		}
 
-		accounts = slices.DeleteFunc(accounts, func(a Account) bool { return a.Disabled || size > 0 && a.Over(size) })
+		accounts = slices.DeleteFunc(accounts, func(a Account) bool { return a.Disabled })
 		if len(accounts) > 0 {
 			return accounts, nil
 		}
-		if size == 0 && len(unfit) > 0 && strings.EqualFold(unfit[0].Address, address) {
+		if len(unfit) > 0 && strings.EqualFold(unfit[0].Address, address) {
 			return unfit[:1], nil
 		}
 	}

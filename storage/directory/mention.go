@@ -67,7 +67,6 @@ func (s *People) Mentions(ctx context.Context, name string) (all []engine.Mentio
 		if err != nil {
 			return err
 		}
-		clears = clears && s.engine.Level() >= vacateLevel
 		return eachMention(c, s.engine.Tables(), name, func(in engine.Mentions, m engine.Mention) {
 			m.Cleared = clears && in.Clear != nil
 			all = append(all, m)

@@ -101,9 +101,6 @@ func TestRemovalClearsMentions(t *testing.T) {
 func TestRemovalAtLevel7(t *testing.T) {
 	f, _, _ := mentioned(t)
 	f.SetLevel(7)
-	if got := mentions(f, "kim@example.org"); got != strings.ReplaceAll(mentionsOfKim, "true", "false") {
-		t.Errorf("named:\n%s", got)
-	}
 	f.Must(f.RemoveAccount(t.Context(), "kim@example.org"))
 	if f.Count("SELECT count(*) FROM mail_group_member") != 6 ||
 		f.Count("SELECT count(*) FROM vacated_name") != 0 {

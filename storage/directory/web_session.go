@@ -61,7 +61,7 @@ func (s *Logins) CreateWebSession(
 	ctx context.Context, hash [sha256.Size]byte, w WebSession, life time.Duration,
 ) error {
 	client := w.Client[:min(len(w.Client), MaxWebClient)]
-	keep := !s.engine.MayExpire() && s.engine.Allows(kindCreateWebSession, 2)
+	keep := !s.engine.MayExpire()
 	return s.engine.Decide(ctx, kindCreateWebSession,
 		createWebSession{hash[:], w.Account, life.Milliseconds(), w.Address, client, keep})
 }

@@ -90,6 +90,9 @@ func (r *registry) command(h head) *Command {
 	return nil
 }
 
+// Command returns the declaration of a kind, or nil. With it, tests propose the commands of old logs.
+func (e *Engine) Command(kind uint16) *Command { return e.machine.kinds[kind] }
+
 // FreesRoom reports whether an entry is accepted on a full disk.
 func (e *Engine) FreesRoom(entry []byte) bool {
 	h, err := decodeCommand(entry)

@@ -9,9 +9,7 @@ import (
 const (
 	// conditionFormat is the first byte of an entry that has a condition, in CBOR, before its command.
 	conditionFormat = 2
-	// conditionLevel is the feature level from which a log entry can have a condition.
-	conditionLevel = 12
-	opCondition    = "check condition"
+	opCondition     = "check condition"
 )
 
 // condition refuses a command if one of certain kinds has been applied after a log index. It finds them in
@@ -35,10 +33,9 @@ func (r *registry) relatedKinds(k *Command) (kinds []uint16) {
 	return kinds
 }
 
-// withCondition makes an encoded command depend on the state at a log index, unless that is 0 or a node
-// cannot check conditions.
+// withCondition makes an encoded command depend on the state at a log index, unless that is 0.
 func (e *Engine) withCondition(command []byte, k *Command, index uint64) ([]byte, error) {
-	if index == 0 || e.Level() < conditionLevel {
+	if index == 0 {
 		return command, nil
 	}
 	encoded, err := commandEncoding.Marshal(condition{index, e.machine.relatedKinds(k)})

@@ -107,7 +107,7 @@ func (a *ages) note(index uint64, uptime time.Duration) (old uint64) {
 // forgetRequests deletes the rows of the table request up to a log index, in batches. It keeps the
 // newest row.
 func (h *housekeeper) forgetRequests(ctx context.Context, through uint64) error {
-	for h.engine.Allows(kindForgetOld, 1) {
+	for {
 		n := 0
 		err := h.engine.Read(ctx, func(c *Conn) error {
 			_, err := c.Row(`SELECT count(*) FROM (SELECT 1 FROM request WHERE "index" <= ?
@@ -122,7 +122,6 @@ func (h *housekeeper) forgetRequests(ctx context.Context, through uint64) error 
 			return err
 		}
 	}
-	return nil
 }
 
 func applyForgetOld(t *Tx, b forgetOld) (any, error) {

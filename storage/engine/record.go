@@ -38,12 +38,10 @@ func (e *Engine) Record(c *Content) Record {
 	r := Record{source: c, Hash: c.hash[:], Size: m.Size, Preview: m.Preview,
 		Envelope:      m.Envelope.AppendIMAP(nil),
 		BodyStructure: m.Root.AppendBodyStructure(nil, true),
-		Structure:     m.AppendStructure(nil), Thread: references(c.header)}
+		Structure:     m.AppendStructure(nil), Thread: references(c.header),
+		IDs: validIDs(msgid.Join(m.Envelope.MessageID, m.Envelope.InReplyTo))}
 	if !m.Date.IsZero() {
 		r.Sent = m.Date.Unix()
-	}
-	if e.Level() >= idsLevel {
-		r.IDs = validIDs(msgid.Join(m.Envelope.MessageID, m.Envelope.InReplyTo))
 	}
 
 	if m.Size <= ChunkSize {

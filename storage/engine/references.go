@@ -13,9 +13,6 @@ const (
 	maxReferenceBytes = 8 << 10
 )
 
-// idsLevel is the feature level from which the IDs of Message-ID and In-Reply-To are stored.
-const idsLevel = 8
-
 // references returns the message IDs of a header's References field, separated by spaces. If there
 // are too many it keeps the first, which identify the thread, and the last, which identify the
 // parent.

@@ -153,7 +153,7 @@ func (m *Machine) freeze(s *State) error {
 	if err == nil {
 		databases, err = m.freezeFiles(s)
 	}
-	if err == nil && s.base != nil && m.level.Load() >= pagepatch.Level {
+	if err == nil && s.base != nil {
 		s.track(m.files, databases.IDs)
 	}
 	m.mu.Unlock()

@@ -24,7 +24,7 @@ func (s *Store) housekeep(ctx context.Context, _ bool) error {
 // redate gives the current time to what was deleted under a clock far ahead. One such body would
 // otherwise hold up all erasures until its time has come.
 func (s *Store) redate(ctx context.Context) error {
-	if !s.engine.MayExpire() || !s.engine.Allows(kindRedate, 1) {
+	if !s.engine.MayExpire() {
 		return nil
 	}
 	b := redate{s.engine.Now().Add(redateFrom).UnixMilli()}

@@ -36,9 +36,6 @@ type Device struct {
 	AuthTime     int64 `json:"-" cbor:"8,keyasint"` // the user's login, in Unix seconds
 }
 
-// KeepsDevices reports whether the cluster's feature level has devices.
-func (s *Store) KeepsDevices() bool { return s.engine.Level() >= deviceLevel }
-
 // Devices lists the devices of an account, the oldest first.
 func (s *Store) Devices(ctx context.Context, account int64) ([]Device, error) {
 	return s.devices(ctx, "account_id = ? ORDER BY id", account)
@@ -128,9 +125,7 @@ type revokeDevices struct {
 // RevokeDevices revokes one device of an account, or all if id is 0, and returns how many that
 // were. With [directory.AllAccounts] it revokes everybody's.
 func (s *Store) RevokeDevices(ctx context.Context, account, id int64) (revoked int, err error) {
-	if s.KeepsDevices() {
-		_, err = s.engine.Propose(ctx, kindRevokeDevices, nil, revokeDevices{account, id}, &revoked)
-	}
+	_, err = s.engine.Propose(ctx, kindRevokeDevices, nil, revokeDevices{account, id}, &revoked)
 	return revoked, err
 }
 

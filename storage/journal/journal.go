@@ -106,9 +106,6 @@ func (s *Store) Note(e JournalEntry) {
 			*text = (*text)[:MaxJournalText]
 		}
 	}
-	if !s.engine.Allows(kindWriteJournal, 2) {
-		e.Subject, e.Author = "", ""
-	}
 	s.journal.add(e, 1)
 }
 
@@ -143,13 +140,9 @@ func (j *journal) take() (entries []countedEntry) {
 	return entries
 }
 
-// WriteJournal writes the buffered entries. It drops them if the cluster's feature level has no
-// journal.
+// WriteJournal writes the buffered entries.
 func (s *Store) WriteJournal(ctx context.Context) error {
 	entries := s.journal.take()
-	if !s.engine.Allows(kindWriteJournal, 1) {
-		return nil
-	}
 	var err error
 	for some := range slices.Chunk(entries, maxJournalBatch) {
 		if err == nil {
@@ -202,9 +195,6 @@ func (s *Store) LastChange(
 
 // pruneJournal deletes old and excess entries.
 func (s *Store) pruneJournal(ctx context.Context, clockTrusted bool) error {
-	if !s.engine.Allows(kindForgetJournal, 1) {
-		return nil
-	}
 	var b forgetJournal
 	if clockTrusted {
 		b.Before = s.engine.Now().Add(-JournalAge).UnixMilli()

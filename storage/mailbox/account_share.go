@@ -22,26 +22,16 @@ type shareAccount struct {
 }
 
 // ShareAccount replaces a colleague's rights on all mailboxes of an account. Empty rights end the share.
-// From feature level 15, later mailboxes get these rights too, and the colleague is subscribed to all.
+// Later mailboxes get these rights too, and the colleague is subscribed to all.
 func (s *Store) ShareAccount(ctx context.Context, account int64, colleague string, rights Rights) error {
 	rights, err := ParseRights(string(rights))
 	if err != nil {
 		return err
 	}
 
-	if s.engine.Allows(kindShareAccount, 1) {
-		return directory.DecideFor(ctx, s.engine, kindShareAccount, colleague, func(address string) any {
-			return shareAccount{account, address, rights}
-		})
-	}
-
-	boxes, err := s.Mailboxes(ctx, account)
-	for _, box := range boxes {
-		if err := s.SetRights(ctx, box.ID, colleague, 0, rights); err != nil {
-			return err
-		}
-	}
-	return err
+	return directory.DecideFor(ctx, s.engine, kindShareAccount, colleague, func(address string) any {
+		return shareAccount{account, address, rights}
+	})
 }
 
 // AccountGrants lists the colleagues with whom a whole account is shared.

@@ -6,6 +6,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/guest"
 	"trivet/internal/mail/mailindex/changelog"
 	"trivet/internal/mail/mailindex/edit"
 	"trivet/internal/mail/mailindex/thread"
@@ -44,7 +45,7 @@ func (s *Store) Append(
 	}
 	seconds, zone := DateAndZone(date)
 	var out Appended
-	body := appendMessage{s.engine.Record(c), mailbox, flags, joined, seconds, zone, s.guest(ctx)}
+	body := appendMessage{s.engine.Record(c), mailbox, flags, joined, seconds, zone, guest.Of(ctx)}
 	_, err = s.engine.Propose(ctx, kindAppend, nil, body, &out)
 	return out, err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"trivet/internal/mail/guest"
 	"trivet/storage/engine"
 )
 
@@ -53,7 +54,7 @@ func (s *Store) AppendAll(
 	}
 
 	var out []Appended
-	b := appendAll{mailbox, records, replaced{replace, replaceUID}, s.guest(ctx)}
+	b := appendAll{mailbox, records, replaced{replace, replaceUID}, guest.Of(ctx)}
 	_, err = s.engine.Propose(ctx, kindAppendAll, nil, b, &out)
 	return out, err
 }

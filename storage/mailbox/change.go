@@ -6,6 +6,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/guest"
 	"trivet/internal/mail/held"
 	"trivet/internal/mail/mailindex/changelog"
 	"trivet/internal/mail/mailindex/thread"
@@ -35,9 +36,6 @@ type (
 	}
 )
 
-// From knownFlagsLevel on, apply reads [FlagChange.Known].
-const knownFlagsLevel = 2
-
 // StoreFlags changes the flags of messages; UIDs that are gone are skipped. All messages that
 // change get one modification sequence.
 func (s *Store) StoreFlags(ctx context.Context, mailbox int64, ch FlagChange) (Stored, error) {
@@ -49,11 +47,8 @@ func (s *Store) StoreFlags(ctx context.Context, mailbox int64, ch FlagChange) (S
 	if err := CheckRanges("store flags", ch.UIDs); err != nil {
 		return out, err
 	}
-	if s.engine.Level() < knownFlagsLevel {
-		ch.Known = 0 // older releases ignore it
-	}
 	_, err = s.engine.Propose(ctx, kindStoreFlags, nil,
-		storeFlags{mailbox, ch.UIDs, ch.Op, ch.Flags, keywords, ch.UnchangedSince, ch.Known, s.guest(ctx)}, &out)
+		storeFlags{mailbox, ch.UIDs, ch.Op, ch.Flags, keywords, ch.UnchangedSince, ch.Known, guest.Of(ctx)}, &out)
 	return out, err
 }
 
@@ -76,7 +71,7 @@ func (s *Store) transfer(
 	if err := CheckRanges("copy", uids); err != nil {
 		return out, err
 	}
-	_, err := s.engine.Propose(ctx, k, nil, transferBody{source, uids, dest, s.guest(ctx)}, &out)
+	_, err := s.engine.Propose(ctx, k, nil, transferBody{source, uids, dest, guest.Of(ctx)}, &out)
 	return out, err
 }
 
@@ -91,23 +86,12 @@ func (s *Store) Expunge(ctx context.Context, mailbox int64, uids []Range) ([]uin
 	return out, err
 }
 
-// RemoveItems permanently removes all of the messages in uids or none, whatever their flags. Below
-// feature level 9, a failure of KindUnknown may leave them marked \Deleted.
+// RemoveItems permanently removes all of the messages in uids or none, whatever their flags.
 func (s *Store) RemoveItems(ctx context.Context, mailbox int64, uids []Range) error {
 	if err := CheckRanges("remove messages", uids); err != nil || len(uids) == 0 {
 		return err
 	}
-	if s.engine.Allows(kindRemoveItems, 1) {
-		return s.engine.Decide(ctx, kindRemoveItems, expunge{mailbox, uids})
-	}
-	_, err := s.StoreFlags(ctx, mailbox, FlagChange{UIDs: uids, Op: FlagsAdd, Flags: FlagDeleted})
-	if err != nil {
-		return err
-	}
-	if _, err := s.Expunge(ctx, mailbox, uids); err != nil {
-		return &engine.Error{Op: "remove messages", Kind: engine.KindUnknown, Err: err}
-	}
-	return nil
+	return s.engine.Decide(ctx, kindRemoveItems, expunge{mailbox, uids})
 }
 
 // CheckRanges refuses ranges of UIDs that are too many or not in order.

@@ -37,9 +37,6 @@ func expungedBetween(
 
 // pruneExpunged deletes old expunge records, in small batches because they block apply.
 func (s *Store) pruneExpunged(ctx context.Context, _ bool) error {
-	if !s.engine.Allows(kindForgetExpunged, 1) {
-		return nil
-	}
 	var due []forgetExpunged
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		var mailboxes []int64

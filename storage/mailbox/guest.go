@@ -1,8 +1,6 @@
 package mailbox
 
 import (
-	"context"
-
 	"trivet/internal/mail/guest"
 	"trivet/storage/engine"
 )
@@ -18,9 +16,6 @@ func (b appendMessage) Layout() uint8 { return guest.Layout(b.Guest) }
 
 // Layout implements [engine.Layered].
 func (b appendAll) Layout() uint8 { return guest.Layout(b.Guest) }
-
-// guest returns the account that changes another's mailbox, or 0.
-func (s *Store) guest(ctx context.Context) int64 { return guest.Of(ctx, s.engine.Level()) }
 
 // isOutsider reports whether an account is a guest who may neither label nor delete messages in the
 // owner's inbox. What an outsider does says nothing about the mail that the owner wants.

@@ -99,9 +99,6 @@ func (m mirrored) Bind(ctx context.Context, b mirror.Binding) (err error) {
 	if b.Name, err = CanonicalMailbox(b.Name); err != nil {
 		return err
 	}
-	if m.store.engine.Level() < mirror.FollowLevel {
-		b.Separator = ""
-	}
 	return m.store.engine.Decide(ctx, kindBindMirror, bindMirror{m.account, b})
 }
 

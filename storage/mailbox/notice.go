@@ -6,10 +6,10 @@ import (
 	"trivet/storage/engine"
 )
 
-// NoticeLevel is the feature level from which [Store.AppendNotice] works.
-const NoticeLevel = 15
+// noticeLevel is the feature level from which [Store.AppendNotice] works.
+const noticeLevel = 15
 
-var kindAppendNotice = engine.Declare(&commands, 1002, applyAppendNotice).Since(NoticeLevel)
+var kindAppendNotice = engine.Declare(&commands, 1002, applyAppendNotice).Since(noticeLevel)
 
 // AppendNotice adds a message of the server to a mailbox, even beyond the quota.
 func (s *Store) AppendNotice(ctx context.Context, mailbox int64, c *engine.Content) error {

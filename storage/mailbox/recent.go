@@ -19,9 +19,6 @@ type claimRecent struct {
 func (s *Store) ClaimRecent(
 	ctx context.Context, mailbox int64, next uint32,
 ) (first uint32, err error) {
-	if !s.engine.Allows(kindClaimRecent, 1) {
-		return next, nil // the cluster's feature level cannot record claims
-	}
 	_, err = s.engine.Propose(ctx, kindClaimRecent, nil, claimRecent{mailbox, next}, &first)
 	return first, err
 }

@@ -137,7 +137,7 @@ func (s *filtering) RunRules(
 	ctx context.Context, account int64, read func() (*rule.Message, error),
 ) (f Filing, o rule.Outcome, _ error) {
 	rules, err := s.rulesOf(ctx, account)
-	if len(rules) == 0 || err != nil || !s.engine.Allows(kindSetFilters, 1) {
+	if len(rules) == 0 || err != nil {
 		return f, o, err
 	}
 	m, err := read()

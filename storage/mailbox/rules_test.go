@@ -9,19 +9,14 @@ import (
 	"trivet/storage/storagetest"
 )
 
-func TestRulesBesideOlderNodes(t *testing.T) {
+func TestSimpleRulesAreStoredAsFilters(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ann := f.AddAccount("ann@example.org")
-	f.SetLevel(5)
 	filter := storage.Filter{From: "bob", Subject: "bill", Flag: true}
 	rules := []rule.Rule{filter.Rule()}
 	f.Must(f.SetRules(t.Context(), ann.ID, rules))
-	rules[0].If.Test = rule.AnyOf
-	if f.SetRules(t.Context(), ann.ID, rules) == nil {
-		t.Error("a rule is kept that older nodes would not apply")
-	}
 	if got, err := f.Filters(t.Context(), ann.ID); !slices.Equal(got, []storage.Filter{filter}) {
-		t.Errorf("older nodes see %+v, %v", got, err)
+		t.Errorf("got %+v, %v; want %+v", got, err, filter)
 	}
 }
 

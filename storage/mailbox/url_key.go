@@ -29,9 +29,6 @@ type (
 	}
 )
 
-// KeepsURLKeys reports whether the cluster's feature level supports URLAUTH keys.
-func (s *Store) KeepsURLKeys() bool { return s.engine.Allows(kindSetURLKey, 1) }
-
 // URLKey returns the key of an account's URLs to a mailbox, nil if there is none.
 func (s *Store) URLKey(ctx context.Context, account, mailbox int64) (key []byte, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {

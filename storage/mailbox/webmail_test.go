@@ -159,13 +159,6 @@ func TestFilters(t *testing.T) {
 	if m, err := f.Mailbox(ctx, ann.ID, "INBOX"); err != nil || m.Messages != 2 || m.Unseen != 1 {
 		t.Errorf("INBOX has %d, %d unseen, %v", m.Messages, m.Unseen, err)
 	}
-	// An older release knows nothing of filters; mail goes on.
-	f.SetLevel(2)
-	deliver("From: spammer@x.example\r\nSubject: 7", false)
-	if m, err := f.Mailbox(ctx, ann.ID, "INBOX"); err != nil || m.Messages != 3 {
-		t.Errorf("INBOX has %d, %v", m.Messages, err)
-	}
-	f.SetLevel(storage.Level)
 	f.Must(f.SetFilters(ctx, ann.ID, nil))
 	if list, err := f.Filters(ctx, ann.ID); err != nil || len(list) != 0 {
 		t.Errorf("%v, %v", list, err)

@@ -19,10 +19,9 @@ type calendarMark struct {
 }
 
 // markCalendar returns the mark that makes a dispatch emit [CalendarDelivered]. It returns nil if d
-// has no calendar part or no local recipient, or if older nodes could not apply the mark.
-func (s *Store) markCalendar(d Delivery) *calendarMark {
-	if len(d.Recipients) == 0 || !s.engine.Allows(kindDispatch, 4) ||
-		d.Content.Message().Root.Calendar() == nil {
+// has no calendar part or no local recipient.
+func markCalendar(d Delivery) *calendarMark {
+	if len(d.Recipients) == 0 || d.Content.Message().Root.Calendar() == nil {
 		return nil
 	}
 	return &calendarMark{clip(d.Proved)}

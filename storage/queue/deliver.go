@@ -2,10 +2,8 @@ package queue
 
 import (
 	"context"
-	"slices"
 	"time"
 
-	"trivet/internal/mail/held"
 	"trivet/internal/mail/route"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage/directory"
@@ -101,14 +99,13 @@ func (s *Store) Deliver(ctx context.Context, d Delivery) (Delivered, error) {
 
 // deliver proposes one delivery whose filters have run, with the simplest command that can express it.
 func (s *Store) deliver(ctx context.Context, d Delivery) (Delivered, error) {
-	d = s.supported(d)
 	full, err := s.dispatchOf(d)
 	if err != nil {
 		return Delivered{}, err
 	}
 
 	// The basic command only stores a message in inboxes.
-	filtered := d.Junk || len(d.Verdicts)+len(full.Filings)+len(full.Plans)+len(full.Marks) > 0
+	filtered := d.Junk || len(full.Verdicts)+len(full.Filings)+len(full.Plans)+len(full.Marks) > 0
 	recorded := d.Trail != nil || len(d.Reports) > 0 || d.Submission != nil || d.Answer != nil || full.Route != nil
 	if d.Outbound != nil || filtered || recorded {
 		return s.dispatch(ctx, d.Transaction, full)
@@ -118,31 +115,6 @@ func (s *Store) deliver(ctx context.Context, d Delivery) (Delivered, error) {
 	body := deliver{full.Content, full.Accounts, full.Date, full.Zone}
 	repeated, err := s.engine.Propose(ctx, kindDeliver, d.Transaction[:], body, &out)
 	return Delivered{Duplicate: repeated, MessageID: out.MessageID}, err
-}
-
-// From spamFilterLevel on, a delivery has a verdict for each recipient.
-const spamFilterLevel = 3
-
-// supported returns d without what the cluster's feature level does not support.
-func (s *Store) supported(d Delivery) Delivery {
-	d.Verdicts = spam.BoundVerdicts(d.Verdicts)
-	if s.engine.Level() < held.Level {
-		d.Route = d.Route.Marked(nil)
-	}
-
-	if s.engine.Level() < spamFilterLevel {
-		d.Junk = d.Junk || len(d.Recipients) > 0 && !slices.ContainsFunc(d.Recipients, func(a int64) bool {
-			return !spam.JunkFor(d.Verdicts, a)
-		})
-		d.Verdicts = nil
-	}
-
-	if !s.engine.Allows(kindDispatch, 1) {
-		// Older nodes support neither.
-		d.Trail = nil
-		d.Junk = false
-	}
-	return d
 }
 
 func applyDeliver(t *engine.Tx, b deliver) (any, error) {

@@ -165,26 +165,27 @@ func (s *Store) propose(
 
 // dispatchOf builds the dispatch command for d.
 func (s *Store) dispatchOf(d Delivery) (dispatch, error) {
+	d.Verdicts = spam.BoundVerdicts(d.Verdicts)
 	body := dispatch{Content: s.engine.Record(d.Content), Accounts: d.accounts(),
-		Trail: s.startOfTrail(d), Submission: d.Submission, Answer: d.Answer, Junk: d.Junk,
-		Verdicts: d.Verdicts, Kept: s.exceedsQuotas(d)}
-	s.addDecisions(&body, d)
+		Trail: startOfTrail(d), Submission: d.Submission, Answer: d.Answer, Junk: d.Junk,
+		Verdicts: d.Verdicts, Kept: d.exceedsQuotas()}
+	addDecisions(&body, d)
 
-	if slices.ContainsFunc(d.Route, route.Step.Passes) && s.engine.Allows(kindDispatch, 7) {
+	if slices.ContainsFunc(d.Route, route.Step.Passes) {
 		body.Route = d.Route
 	}
 
-	body.Calendar = s.markCalendar(d)
+	body.Calendar = markCalendar(d)
 	body.Date, body.Zone = mailbox.DateAndZone(d.Received)
 	for _, r := range d.Reports {
 		body.Reports = append(body.Reports, reported(r))
 	}
 
 	var err error
-	if body.Feedback, err = s.readFeedback(d); err != nil {
+	if body.Feedback, err = readFeedback(d); err != nil {
 		return body, err
 	}
-	if body.Receipt, err = s.readReceipt(d); err != nil {
+	if body.Receipt, err = inbound.ReadReceipt(d.Content, d.Content.Message().Root); err != nil {
 		return body, err
 	}
 
@@ -194,7 +195,7 @@ func (s *Store) dispatchOf(d Delivery) (dispatch, error) {
 
 // startOfTrail returns the first record of d's trace. The ID defaults to a prefix of the
 // transaction digest.
-func (s *Store) startOfTrail(d Delivery) trailStart {
+func startOfTrail(d Delivery) trailStart {
 	var t Trail
 	if d.Trail != nil {
 		t = *d.Trail
@@ -207,15 +208,9 @@ func (s *Store) startOfTrail(d Delivery) trailStart {
 	}
 
 	start := trailStart{ID: clip(t.ID), Node: clip(t.Node), Sender: clip(t.Sender),
-		Remote: clip(t.Remote), Via: clip(t.Via), Verdict: clip(t.Verdict)}
-	if s.engine.Allows(kindDispatch, 3) {
-		start.Origin = clip(t.Origin)
-		start.For = clip(t.For)
-		start.To = t.To
-	}
-	if s.engine.Allows(kindDispatch, 5) {
-		start.Subject, start.Author = mailtrace.Summarize(d.Content.Header())
-	}
+		Remote: clip(t.Remote), Via: clip(t.Via), Verdict: clip(t.Verdict),
+		Origin: clip(t.Origin), For: clip(t.For), To: t.To}
+	start.Subject, start.Author = mailtrace.Summarize(d.Content.Header())
 	return start
 }
 
@@ -258,10 +253,6 @@ func (s *Store) encodeOutbound(o *Outbound) (*outbound, error) {
 		}
 
 		seen[r.Address] = true
-		if !s.engine.Allows(kindDispatch, 4) {
-			r.For = ""
-		}
-
 		if r.Junk && r.Notify&NotifyNever != 0 {
 			r.Notify |= flagJunk
 		}

@@ -31,9 +31,8 @@ func (b dispatchAll) Layout() uint8 {
 
 // DeliverAll delivers the messages of one transaction, such as a copy for each group among its
 // recipients. It normally uses one atomic command, whose request ID is derived from all transaction
-// IDs. If the messages exceed the limits of a command, or the cluster has nodes of an older
-// release, it delivers them one by one. An error may then leave some delivered; their transaction
-// IDs prevent duplicates on a retry.
+// IDs. If the messages exceed the limits of a command, it delivers them one by one. An error may
+// then leave some delivered; their transaction IDs prevent duplicates on a retry.
 func (s *Store) DeliverAll(ctx context.Context, all []Delivery) ([]Delivered, error) {
 	all, err := s.decide(ctx, all)
 	if err != nil {
@@ -75,8 +74,7 @@ func (s *Store) deliverAll(ctx context.Context, all []Delivery) ([]Delivered, er
 		}
 	}
 
-	if len(all) == 1 || len(all) > MaxDeliveries || outbound > MaxOutbound ||
-		inline > mailbox.MaxAppendBytes || !s.engine.Allows(kindDispatchAll, 1) {
+	if len(all) == 1 || len(all) > MaxDeliveries || outbound > MaxOutbound || inline > mailbox.MaxAppendBytes {
 		return s.deliverEach(ctx, all)
 	}
 
@@ -144,7 +142,7 @@ func (s *Store) Batch(ctx context.Context, all []Delivery) (Batch, error) {
 func (s *Store) batch(all []Delivery) (_ Batch, err error) {
 	body := Batch{Messages: make([]dispatch, len(all))}
 	for i, d := range all {
-		if body.Messages[i], err = s.dispatchOf(s.supported(d)); err != nil {
+		if body.Messages[i], err = s.dispatchOf(d); err != nil {
 			return Batch{}, err
 		}
 	}

@@ -72,30 +72,24 @@ type feedback struct {
 }
 
 // readFeedback returns the report in a delivery, unless the queue itself has written or delayed it.
-func (s *Store) readFeedback(d Delivery) (*feedback, error) {
+func readFeedback(d Delivery) (*feedback, error) {
 	byQueue := d.Trail != nil && slices.Contains([]string{ViaQueue, ViaReport, ViaPostmasterReport}, d.Trail.Via)
-	if s.engine.Level() < eventLevel || len(d.Reports) > 0 || byQueue {
+	if len(d.Reports) > 0 || byQueue {
 		return nil, nil
 	}
 
-	report, err := inbound.ReadReport(d.Content, d.Content.Message().Root, s.envelopeOf(d))
+	report, err := inbound.ReadReport(d.Content, d.Content.Message().Root, envelopeOf(d))
 	if report == nil {
 		return nil, err
 	}
 
-	if s.engine.Level() < verdictLevel {
-		for i := range report.Failures {
-			report.Failures[i].Verdict = bounce.Unrelated
-		}
-	}
 	return &feedback{*report, clip(d.Proved)}, nil
 }
 
 // envelopeOf returns what the envelope of d says about a possible bounce: whether the sender is null,
-// and the trace that a recipient's address names. Below verdictLevel it returns the zero Envelope,
-// because older nodes would judge the replies of any format.
-func (s *Store) envelopeOf(d Delivery) (e inbound.Envelope) {
-	if d.Trail == nil || s.engine.Level() < verdictLevel {
+// and the trace that a recipient's address names.
+func envelopeOf(d Delivery) (e inbound.Envelope) {
+	if d.Trail == nil {
 		return e
 	}
 

@@ -78,11 +78,6 @@ func (s *Store) ExpireLeases(ctx context.Context, valid, delay time.Duration) (i
 	expired := s.leases.note(leases, s.engine.Uptime(), valid)
 	next := s.engine.Now().Add(delay).UnixMilli()
 	total := 0
-	if len(expired) > 0 && !s.engine.Allows(kindRevokeTokens, 1) {
-		_, err := s.engine.Propose(ctx, kindRevokeLease, nil, revokeLease{"", next}, &total)
-		return total, err
-	}
-
 	for len(expired) > 0 {
 		n := 0
 		some := expired[:min(len(expired), maxRevokedTokens)]
@@ -126,7 +121,7 @@ func (s *Store) RevokeOrphans(
 		func(st *sqlite.Stmt) oldLease { return oldLease{st.ColumnInt64(0), st.ColumnInt64(1)} },
 		node)
 	leases = slices.DeleteFunc(leases, func(l oldLease) bool { return inUse(uint64(l.Token)) })
-	if err != nil || len(leases) == 0 || !s.engine.Allows(kindRevokeTokens, 1) {
+	if err != nil || len(leases) == 0 {
 		return 0, err
 	}
 

@@ -95,22 +95,18 @@ func (d *Delivery) copiesFor(account int64) int64 {
 }
 
 // addDecisions encodes the decisions of d in its command.
-func (s *Store) addDecisions(b *dispatch, d Delivery) {
+func addDecisions(b *dispatch, d Delivery) {
 	b.Marks = slices.Clone(d.Marks)
 	for _, decision := range d.Decisions {
 		b.Marks = append(b.Marks, decision.Marks...)
 		_, storedNow := slices.BinarySearch(b.Accounts, decision.Account)
-		switch filing := decision.Filing; {
+		switch {
 		case decision.Plan != nil && storedNow:
 			b.Plans = append(b.Plans, *decision.Plan)
-		case !storedNow && s.engine.Allows(kindDispatch, 5):
+		case !storedNow:
 			b.Marks = append(b.Marks, decision.Postpone(d.Content))
-		case filing.Account != 0 && storedNow:
-			if !s.engine.Allows(kindDispatch, 5) {
-				filing.Filter = ""
-				filing.Position = 0
-			}
-			b.Filings = append(b.Filings, filing)
+		case decision.Filing.Account != 0:
+			b.Filings = append(b.Filings, decision.Filing)
 		}
 	}
 }

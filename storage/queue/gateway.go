@@ -66,7 +66,7 @@ func (s *Store) PutGateway(ctx context.Context, g Gateway) error {
 		return err
 	}
 
-	if !g.IsProvider() && g.Results == "" { // which works below providerLevel
+	if !g.IsProvider() && g.Results == "" {
 		return s.engine.Decide(ctx, kindSetGateway, setGateway{g.Name, true})
 	}
 	return s.engine.Decide(ctx, kindPutGateway, putGateway{g.Name, networks, g.Results})

@@ -90,7 +90,6 @@ func (s *Store) addRecipients(b *dispatch, o *Outbound) error {
 
 	byHold := map[held.Hold][]OutboundRecipient{}
 	for _, r := range o.Recipients {
-		r.Hold.Stored = r.Hold.Stored && s.engine.Level() >= route.KeeperLevel
 		byHold[r.Hold] = append(byHold[r.Hold], r)
 	}
 
@@ -103,8 +102,6 @@ func (s *Store) addRecipients(b *dispatch, o *Outbound) error {
 			return err
 		case hold == held.Hold{}:
 			b.Outbound = encoded
-		case s.engine.Level() < held.Level:
-			return engine.Fail("hold mail for "+hold.For, engine.KindDenied, "upgrade all nodes")
 		default:
 			b.Held = append(b.Held, heldCopy{hold, *encoded})
 		}

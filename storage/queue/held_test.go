@@ -44,15 +44,6 @@ func TestOnlySpareHeldCopiesAreDropped(t *testing.T) {
 	f.Sound()
 }
 
-func TestHeldCopyIsRefusedBesideOlderNodes(t *testing.T) {
-	f := storagetest.NewFixture(t)
-	f.SetLevel(held.Level - 1)
-
-	if err := holdCopy(f, 1, false); engine.KindOf(err) != engine.KindDenied {
-		t.Errorf("got %v, want a refusal", err)
-	}
-}
-
 func heldCopies(f *storagetest.Fixture) []held.Copy {
 	all, err := f.HeldCopies(f.T.Context(), held.Filter{})
 	f.Must(err)

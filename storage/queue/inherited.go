@@ -34,9 +34,6 @@ func noteInherited(t *engine.Tx, before int64) error {
 // HoldInherited holds due recipients because this cluster is a copy, and counts them. Unlike [QueueHold]
 // it is no decision about those that are held already, so several nodes may do it at once.
 func (s *Store) HoldInherited(ctx context.Context, recipients []int64) (int, error) {
-	if s.engine.Level() < gatestate.InheritLevel {
-		return s.ChangeQueue(ctx, QueueHold, recipients)
-	}
 	return s.ChangeQueue(ctx, queueHoldInherited, recipients)
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/mail/keeper"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/spam"
@@ -30,9 +29,7 @@ type Overflow struct {
 }
 
 // exceedsQuotas reports whether a delivery has the bound for kept mail.
-func (s *Store) exceedsQuotas(d Delivery) bool {
-	return d.Overflow != nil && d.Overflow.Kept && s.engine.Level() >= keeper.Level
-}
+func (d Delivery) exceedsQuotas() bool { return d.Overflow != nil && d.Overflow.Kept }
 
 // MailboxFull is the prefix of the reply recorded when a mailbox is still over quota.
 const MailboxFull = "452 4.2.2"
@@ -92,7 +89,7 @@ func (s *Store) queueOverflow(ctx context.Context, all []Delivery) ([]Delivery, 
 
 			out[i].Recipients = nil
 			for _, id := range d.accounts() {
-				switch fits, err := usage.take(c, id, d.Content.Size(), d.copiesFor(id), s.exceedsQuotas(d)); {
+				switch fits, err := usage.take(c, id, d.Content.Size(), d.copiesFor(id), d.exceedsQuotas()); {
 				case err != nil:
 					return err
 				case fits:
@@ -171,7 +168,7 @@ func (s *Store) RetryMailboxes(ctx context.Context) error {
 
 		usage := quotas{}
 		for _, w := range waiting {
-			fits, err := usage.take(c, w.account, w.size, 1, w.options&optionKept != 0 && s.engine.Level() >= keeper.Level)
+			fits, err := usage.take(c, w.account, w.size, 1, w.options&optionKept != 0)
 			if err != nil {
 				return err
 			}

@@ -404,15 +404,6 @@ func TestDeliverAllIsAllOrNothing(t *testing.T) {
 	if f.Replayed(3).Sum != want.Sum {
 		t.Fatal("replaying the log gives another state")
 	}
-
-	f.SetLevel(2) // one after the other, then; the log cannot replay a lowered level
-	if out, err := f.DeliverAll(ctx,
-		[]queue.Delivery{some(4, 500, a), some(5, 500, b)}); err != nil || len(out) != 2 {
-		t.Fatalf("got %+v, %v, want length 2", out, err)
-	}
-
-	f.SetLevel(storage.Level)
-	f.Sound()
 }
 
 func TestNothingIsForgottenWhenTheClockJumps(t *testing.T) {

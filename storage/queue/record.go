@@ -16,16 +16,12 @@ const untriedLevel = 19
 
 // RecordQueue records up to [MaxResults] delivery results. It returns the recipients whose results
 // were refused because their lease was lost or superseded. Repeating a call with the same request ID
-// has no effect. It changes results in place: it shortens texts, and clears what older nodes do not know.
+// has no effect. It shortens the texts of results in place.
 func (s *Store) RecordQueue(
 	ctx context.Context, request []byte, node string, results []QueueResult,
 ) (refused []int64, err error) {
 	for i := range results {
 		results[i].Reply, results[i].Remote = clip(results[i].Reply), clip(results[i].Remote)
-		if !s.engine.Allows(kindRecord, 2) {
-			results[i].Command = ""
-			results[i].Verdict = bounce.Unrelated
-		}
 	}
 
 	_, err = s.engine.Propose(ctx, kindRecord, request, record{node, results}, &refused)

@@ -15,9 +15,6 @@ type noteRepeat struct {
 
 // NoteRepeat adds to the trace t.ID that its message was handed over again, and was not stored again.
 func (s *Store) NoteRepeat(ctx context.Context, t Trail) error {
-	if !s.engine.Allows(kindNoteRepeat, 1) {
-		return nil
-	}
 	return s.engine.Decide(ctx, kindNoteRepeat, noteRepeat{t.ID, clip(t.Node), clip(t.Remote)})
 }
 
@@ -60,9 +57,6 @@ type endRetries struct {
 // EndRetries records that the client of a trace knows that its message was accepted. An equal
 // transaction is then a new message.
 func (s *Store) EndRetries(ctx context.Context, trace string) error {
-	if !s.engine.Allows(kindEndRetries, 1) {
-		return nil
-	}
 	return s.engine.Decide(ctx, kindEndRetries, endRetries{trace})
 }
 

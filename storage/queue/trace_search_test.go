@@ -10,6 +10,7 @@ import (
 	"trivet/rule"
 	"trivet/storage"
 	"trivet/storage/journal"
+	"trivet/storage/mailbox"
 	"trivet/storage/queue"
 	"trivet/storage/storagetest"
 )
@@ -20,9 +21,14 @@ func traceFiled(f *storagetest.Fixture, action rule.Action) queue.Traced {
 	ann := f.AddAccount("ann@example.org")
 	f.Must(f.SetRules(ctx, ann.ID, []rule.Rule{
 		{Name: "Bills", If: rule.Condition{Test: rule.Over, Size: 1}, Then: []rule.Action{action}}}))
-	f.MustDeliver([]byte("From: a@example.net\r\nSubject: Invoice\r\n\r\nx\r\n"), ann)
+	f.MustDeliver([]byte(invoice), ann)
+	return onlyTrace(f, ann)
+}
 
-	traces, err := f.SearchTraces(ctx, mailtrace.Query{Account: ann.ID})
+const invoice = "From: a@example.net\r\nSubject: Invoice\r\n\r\nx\r\n"
+
+func onlyTrace(f *storagetest.Fixture, of storage.Account) queue.Traced {
+	traces, err := f.SearchTraces(f.T.Context(), mailtrace.Query{Account: of.ID})
 	if err != nil || len(traces) != 1 || len(traces[0].Outcomes) != 1 {
 		f.T.Fatalf("got %+v, %v, want one trace with one outcome", traces, err)
 	}
@@ -51,13 +57,18 @@ func TestTraceAtAnOlderLevel(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	f.SetLevel(8)
 
-	got := traceFiled(f, rule.Action{Do: rule.Trash})
+	ann := f.AddAccount("ann@example.org")
+
+	// A delivery that a rule files in Trash, as a node proposed it at that level.
+	const kindDispatch = 80
+	f.Must(f.Engine().Decide(t.Context(), f.Engine().Command(kindDispatch), map[int]any{
+		1: f.Engine().Record(f.Content([]byte(invoice))), 2: []int64{ann.ID}, 3: f.Clock.Now().Unix(),
+		5: map[int]string{1: "a1"}, 12: []mailbox.Filing{{Account: ann.ID, Trash: true}}}))
+
+	got := onlyTrace(f, ann)
 	if o := got.Outcomes[0]; got.Subject != "" || o.State != mailtrace.Delivered || o.Mailbox != "" {
 		t.Errorf("got %+v, want delivered, without subject or mailbox", got)
 	}
-
-	f.Note(storage.JournalEntry{Kind: storage.JournalRefusal, Subject: "Invoice"})
-	f.Must(f.WriteJournal(t.Context()))
 }
 
 func TestTraceMergesRetries(t *testing.T) {

@@ -143,9 +143,6 @@ const reputationKeep = 6 * ReputationHalfLife
 // last seen before passed. It also deletes idle reputations and rows beyond the tables' limits. The
 // leader calls it periodically.
 func (s *Store) PruneEdge(ctx context.Context, waiting, passed time.Time) error {
-	if !s.engine.Allows(kindForgetEdge, 1) {
-		return nil
-	}
 	b := forgetEdge{Waiting: waiting.UnixMilli(), Passed: passed.UnixMilli(),
 		Reputation: s.engine.Now().Add(-reputationKeep).UnixMilli()}
 	for {

@@ -27,9 +27,6 @@ const (
 // LearnDeleted queues as spam the suspicious messages that reached the inbox and were deleted
 // unread, and returns their number. The leader calls it periodically.
 func (s *Store) LearnDeleted(ctx context.Context) (int, error) {
-	if s.engine.Level() < personalLevel { // an older release would train the server-wide model on these
-		return 0, nil
-	}
 	var lessons []SpamLesson
 	now := s.engine.Now()
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {

@@ -10,7 +10,6 @@ import (
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/mailtrace"
 	"trivet/storage/engine"
-	"trivet/storage/mailbox"
 	mime "trivet/storage/message"
 )
 
@@ -61,10 +60,6 @@ type (
 		Expires     int64         `cbor:"6,keyasint"`
 		Envelope    string        `cbor:"7,keyasint,omitempty"`
 	}
-	releaseCopy struct {
-		ID   int64 `cbor:"1,keyasint"`
-		Date int64 `cbor:"2,keyasint"` // INTERNALDATE, Unix seconds
-	}
 	dropCopies struct {
 		Now int64   `cbor:"1,keyasint,omitempty"` // drop the copies that expired by this time
 		IDs []int64 `cbor:"2,keyasint,omitempty"` // drop these copies regardless of expiry
@@ -93,9 +88,6 @@ func (s *Store) KeepCopy(ctx context.Context, k Keeping) (id int64, released boo
 	body := keepCopy{s.engine.Record(k.Content), k.Transaction[:],
 		engine.Clip(k.Sender, maxKeptText), engine.Clip(k.Name, maxKeptText), k.Accounts,
 		k.Expires.UnixMilli(), k.Envelope}
-	if !s.engine.Allows(kindKeepCopy, 2) {
-		body.Envelope = ""
-	}
 	_, err = s.engine.Propose(ctx, kindKeepCopy, nil, body, &out)
 	return out.ID, out.Released, err
 }
@@ -168,48 +160,6 @@ func (s *Store) CopyReleased(ctx context.Context, transaction [32]byte) (release
 		return err
 	})
 	return released, engine.ReadError("find the challenged message", err)
-}
-
-// ReleaseCopy delivers a copy to its accounts' INBOX, past their filters and forwards, and records the
-// sender as known to them. A node calls it only below [envelope.ChallengeLevel]. It is idempotent. It fails with KindNotFound if the copy is missing or expired, and with
-// KindOverQuota if an account is full.
-func (s *Store) ReleaseCopy(ctx context.Context, id int64) error {
-	return s.engine.Decide(ctx, kindReleaseCopy, releaseCopy{id, s.engine.Now().Unix()})
-}
-
-func applyReleaseCopy(t *engine.Tx, b releaseCopy) (any, error) {
-	const op = "release a copy"
-	var message, size, released, expires int64
-	found, err := t.DB.Row("SELECT message_id, size, released, expires FROM kept_copy WHERE id = ?",
-		func(st *sqlite.Stmt) {
-			message, size, released, expires = st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2), st.ColumnInt64(3)
-		}, b.ID)
-	switch {
-	case err != nil:
-		return nil, err
-	case released != 0:
-		return nil, nil
-	case !found || expires <= t.At:
-		return nil, engine.Fail(op, engine.KindNotFound, "it expired")
-	}
-	accounts, err := keptFor(t, b.ID)
-	if err != nil {
-		return nil, err
-	}
-	for _, account := range accounts {
-		if err := mailbox.Charge(t, op, account, size, 1); err != nil {
-			return nil, err
-		}
-		if _, err := mailbox.AddItem(t, mailbox.Target{Account: account, Name: mailbox.Inbox},
-			mailbox.NewItem{Message: message, Size: size, Date: b.Date}); err != nil {
-			return nil, err
-		}
-		if _, err := t.DB.Exec("UPDATE message SET refs = refs + 1 WHERE id = ?",
-			message); err != nil {
-			return nil, err
-		}
-	}
-	return nil, EndWait(t, b.ID, accounts, true)
 }
 
 // EndWait records that some accounts have got a copy. With trust, they know its sender from then on. After the

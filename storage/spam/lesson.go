@@ -379,9 +379,6 @@ const (
 // and returns the number of lessons. Users never mark ordinary ham, but the model needs it. The
 // leader calls it periodically.
 func (s *Store) LearnKept(ctx context.Context) (int, error) {
-	if s.engine.Level() < filterLevel {
-		return 0, nil
-	}
 	var lessons []SpamLesson
 	before := s.engine.Now().Add(-KeptAfter).UnixMilli()
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {

@@ -125,7 +125,6 @@ var kindGreylist = engine.Declare(&commands, 120, applyGreylist).Since(3)
 var kindCountReputation = engine.Declare(&commands, 121, applyCountReputation).Since(3)
 var kindRememberSenders = engine.Declare(&commands, 122, applyRememberSenders).Since(3)
 var kindKeepCopy = engine.Declare(&commands, 123, applyKeepCopy).Since(3, envelope.ChallengeLevel)
-var kindReleaseCopy = engine.Declare(&commands, 124, applyReleaseCopy).Since(3)
 var kindDropCopies = engine.Declare(&commands, 125, applyDropCopies).Since(3).Freeing()
 var kindSetSpamChoice = engine.Declare(&commands, 126, applySetSpamChoice).
 	Since(3).Changing(choicesChanged)

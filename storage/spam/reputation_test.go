@@ -183,6 +183,12 @@ func keep(f *storagetest.Fixture, n, size int, accounts ...storage.Account) (int
 	return f.KeepCopy(f.T.Context(), k)
 }
 
+// releaseInOldLog proposes the command that released a copy below feature level 20.
+func releaseInOldLog(f *storagetest.Fixture, id int64) error {
+	const kindReleaseCopy = 124
+	return f.Engine().Decide(f.T.Context(), f.Engine().Command(kindReleaseCopy), map[int]any{1: id, 2: f.Clock.Now().Unix()})
+}
+
 func TestKeptCopies(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := t.Context()
@@ -201,8 +207,8 @@ func TestKeptCopies(t *testing.T) {
 		k.Sender != "new@example.net" || !k.Released.IsZero() {
 		t.Fatalf("%+v", k)
 	}
-	f.Must(f.ReleaseCopy(ctx, id))
-	f.Must(f.ReleaseCopy(ctx, id))
+	f.Must(releaseInOldLog(f, id))
+	f.Must(releaseInOldLog(f, id))
 	for _, who := range []storage.Account{a, b} {
 		if n := len(f.AllItems(f.Inbox(who), 0)); n != 1 {
 			t.Errorf("%s has %d messages", who.Address, n)
@@ -218,7 +224,7 @@ func TestKeptCopies(t *testing.T) {
 	late, _, err := keep(f, 2, 3000, a)
 	f.Must(err)
 	f.Clock.Advance(time.Hour)
-	if err := f.ReleaseCopy(ctx, late); storage.KindOf(err) != storage.KindNotFound {
+	if err := releaseInOldLog(f, late); storage.KindOf(err) != storage.KindNotFound {
 		t.Error("an expired copy is released:", err)
 	}
 	f.Must(f.Housekeep(ctx))
@@ -242,7 +248,7 @@ func TestKeptCopiesAreBounded(t *testing.T) {
 	id, _, err := keep(f, spam.MaxKeptCopiesAccount, 300, b)
 	f.Must(err)
 	f.Must(f.SetQuota(t.Context(), b.Address, 10, 0))
-	if err := f.ReleaseCopy(t.Context(), id); storage.KindOf(err) != storage.KindOverQuota {
+	if err := releaseInOldLog(f, id); storage.KindOf(err) != storage.KindOverQuota {
 		t.Error("an account without room says", err)
 	}
 	f.Must(f.DropCopy(t.Context(), id))

@@ -92,23 +92,6 @@ func TestVerdictsGoWithTheirMessage(t *testing.T) {
 	}
 }
 
-func TestVerdictsOnAnOlderLevel(t *testing.T) {
-	ctx := context.Background()
-	f := storagetest.NewFixture(t)
-	ann, bob := f.AddAccount("ann@example.org"), f.AddAccount("bob@example.org")
-	f.SetLevel(2)
-	bad := func(a storage.Account) spam.SpamVerdict {
-		return spam.SpamVerdict{Account: a.ID, Points: 3, Action: "junk", Junk: true}
-	}
-	judged(f, "for both", []storage.Account{ann, bob}, bad(ann))
-	judged(f, "for none", []storage.Account{ann, bob}, bad(ann), bad(bob))
-	m, err := f.Mailbox(ctx, ann.ID, "Junk")
-	f.Must(err)
-	if n := len(f.AllItems(m, 0)); n != 1 || len(f.AllItems(f.Inbox(bob), 0)) != 1 {
-		t.Errorf("%d messages are put aside, not that which nobody wants", n)
-	}
-}
-
 func TestSpamPolicies(t *testing.T) {
 	ctx := context.Background()
 	f := storagetest.NewFixture(t)

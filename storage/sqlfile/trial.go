@@ -98,7 +98,7 @@ func (in *Import) try() error {
 	in.refusals.keysByRow = in.refusals.keysByRow && (t.skips || !in.file.Replace)
 
 	if err := in.peer.makeTrials(in.ctx); err != nil {
-		return errors.New("the node runs an older release, which has no dry runs")
+		return err
 	}
 
 	err := in.beginAndCopy()

@@ -204,6 +204,30 @@ func (f *Fixture) MustAppend(
 	return a
 }
 
+// AppendAtLevel appends a message with the command that a node proposed at the state's level, and returns its
+// UID. Below level 8 that command lacked the message's IDs, so the message is like those that old releases stored.
+func (f *Fixture) AppendAtLevel(mailbox int64, raw []byte, date time.Time) (uid uint32, _ error) {
+	const kindAppend, firstWithIDs = 34, 8
+	record := f.Engine().Record(f.Content(raw))
+	if f.Level() < firstWithIDs {
+		record.IDs = ""
+	}
+
+	var out storage.Appended
+	body := oldAppend{record, mailbox, date.Unix()}
+	_, err := f.Engine().Propose(context.Background(), f.Engine().Command(kindAppend), nil, body, &out)
+	return out.UID, err
+}
+
+type oldAppend struct {
+	Content engine.Record `cbor:"1,keyasint"`
+	Mailbox int64         `cbor:"2,keyasint"`
+	Date    int64         `cbor:"5,keyasint"`
+}
+
+// Carries implements [engine.Carrier].
+func (b oldAppend) Carries() []engine.Record { return []engine.Record{b.Content} }
+
 // AllItems reads all messages of a mailbox.
 func (f *Fixture) AllItems(m storage.Mailbox, fields storage.Fields) []storage.Item {
 	f.T.Helper()

@@ -58,8 +58,7 @@ func Mount(cfg Config) error {
 			collections.Handler(cfg.Service, serve, collection.Events, collection.Tasks))
 	}
 	cfg.Shell.MountEvents("/calendar/changes", user, m.watch, m.tell)
-	cfg.Shell.AddNav(web.NavItem{Path: "/calendar", Label: "calendar.title", Role: web.User,
-		First: true, Unless: func(*web.Visit) bool { return !cfg.Service.Available() }})
+	cfg.Shell.AddNav(web.NavItem{Path: "/calendar", Label: "calendar.title", Role: web.User, First: true})
 	cfg.Shell.AddSearch(m.searchSource())
 	return cfg.Shell.AddAssets(files, "assets")
 }

@@ -37,9 +37,6 @@ func (m *handlers) searchSource() web.SearchSource {
 func (m *handlers) find(
 	ctx context.Context, v *web.Visit, text string, limit int,
 ) (hits []web.SearchHit, _ error) {
-	if !m.Service.Available() {
-		return nil, nil
-	}
 	now := m.Now().In(v.Zone)
 	found, err := matchingEntries(ctx, m.Service.For(v.Account), match.New(text), now)
 	now = wall(now)

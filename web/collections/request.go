@@ -52,9 +52,6 @@ type Request struct {
 // Handler returns a web handler that calls h with the visitor's collections of the given kinds.
 func Handler(s *groupware.Service, h func(*Request) error, kinds ...collection.Kind) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-		if !s.Available() {
-			return web.Refusal(storage.KindUnavailable, "collection.upgrading")
-		}
 		q := &Request{Request: r, Visit: v, Writer: w, User: s.For(v.Account)}
 		if err := q.list(kinds); err != nil {
 			return err

@@ -5,7 +5,6 @@ import (
 	"context"
 	"embed"
 	"html/template"
-	"net/http"
 	"net/mail"
 
 	"trivet/groupware"
@@ -70,18 +69,11 @@ func Mount(cfg Config) error {
 }
 
 func (m *handlers) handler(h func(*page) error) web.Handler {
-	serve := collections.Handler(m.Service, func(q *collections.Request) error {
+	return collections.Handler(m.Service, func(q *collections.Request) error {
 		p, err := m.newPage(q)
 		if err != nil {
 			return err
 		}
 		return h(p)
 	}, collection.Cards)
-	return func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-		if m.Service.Available() {
-			return serve(w, r, v)
-		}
-		http.Redirect(w, r, "/mail/contacts", http.StatusSeeOther) // feature level too low
-		return nil
-	}
 }

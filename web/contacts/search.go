@@ -12,9 +12,6 @@ import (
 
 // find searches the user's address books and then the domain's directory, for the command palette.
 func (m *handlers) find(ctx context.Context, v *web.Visit, text string, _ int) ([]web.SearchHit, error) {
-	if !m.Service.Available() {
-		return nil, nil
-	}
 	u, words := m.Service.For(v.Account), match.New(text)
 	books, err := trustedBooks(ctx, u)
 	directory, failed := directoryOf(ctx, u)

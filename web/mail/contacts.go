@@ -54,7 +54,7 @@ func (b *addressBook) at(page int) string {
 var contactResults = map[string]string{"saved": "mail.contact-saved", "removed": "mail.contact-removed"}
 
 // hasAddressBooks reports whether the pages below /contacts replace the webmail's own list.
-func (m *Room) hasAddressBooks() bool { return m.calendars != nil && m.calendars.Available() }
+func (m *Room) hasAddressBooks() bool { return m.calendars != nil }
 
 func (m *Room) listContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	browser := strings.Contains(r.Header.Get("Accept"), "text/html") // a script keeps the released page

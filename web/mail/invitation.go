@@ -233,7 +233,7 @@ var answerMarks = map[string]service.Mark{
 	"declined": service.MarkDeclined,
 }
 
-func (m *backend) hasCalendars() bool { return m.calendars != nil && m.calendars.Available() }
+func (m *backend) hasCalendars() bool { return m.calendars != nil }
 
 // describeInvitation completes an invitation for the visitor.
 func (m *backend) describeInvitation(ctx context.Context, v *web.Visit, i *invitation) error {

@@ -109,7 +109,7 @@ func newHouseOn(t testing.TB, wrap func(*storage.Store) service.Store) *house {
 	server, err := web.NewServer(web.Config{Store: s})
 	h.must(err)
 	log := slog.New(slog.DiscardHandler)
-	h.Service = submit.New(submit.Config{Logger: log, Clock: h.clock, Store: s, Directory: s, Preferences: s, Scripts: s.Scripts()})
+	h.Service = submit.New(submit.Config{Logger: log, Clock: h.clock, Store: s, Preferences: s, Scripts: s.Scripts()})
 	mail := service.Config{Store: wrap(s), Sender: h, Unsubscribe: h.Unsubscribe, Logger: log, Now: h.clock}
 	if mail.Store == s { // a wrapper sees the reads only without the index
 		mail.Index = s.MailIndex

@@ -96,7 +96,7 @@ func (p *pages) readRequest(r *http.Request) (q request, err error) {
 	// An administrator's client can do without consent, at exactly the URI that was registered.
 	silent := q.prompts("none") && !q.client.open() && slices.Contains(q.client.Redirects, redirect)
 	q.device = !silent && q.client.Public && q.client.Mail && len(oauth.Data(q.scope)) > 0 &&
-		(oauth.Native(redirect) || oauth.Has(q.scope, oauth.Offline)) && p.Store.Identities.KeepsDevices()
+		(oauth.Native(redirect) || oauth.Has(q.scope, oauth.Offline))
 	if !q.device {
 		q.scope = oauth.Within(q.scope, sessionScopes)
 	}

@@ -17,7 +17,6 @@ type Store interface {
 	OpenBody(ctx context.Context, messageID int64) (*storage.Body, error)
 
 	AccountByAddress(ctx context.Context, address string) (storage.Account, error)
-	KeepsURLKeys() bool
 	URLKey(ctx context.Context, account, mailbox int64) ([]byte, error)
 	MakeURLKey(ctx context.Context, account, mailbox int64, replace bool) ([]byte, error)
 	RemoveURLKeys(ctx context.Context, account int64) error

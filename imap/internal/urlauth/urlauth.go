@@ -42,9 +42,6 @@ func readMechanism(c *command.Call) {
 	}
 }
 
-// Offered reports whether the capability URLAUTH is announced.
-func (s *Resolver) Offered() bool { return s.store.KeepsURLKeys() }
-
 // GenURLAuth answers GENURLAUTH.
 func (s *Resolver) GenURLAuth(c *command.Call) error {
 	urls, err := urlList(c, func() { readMechanism(c) })

@@ -7,12 +7,10 @@ package challenge
 
 import (
 	"context"
-	"errors"
 	"io"
 	"slices"
 
 	"trivet/internal/feature/challenge/state"
-	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/mailtrace"
 	"trivet/internal/mail/submit"
 	"trivet/spam"
@@ -69,7 +67,7 @@ func (s *Service) Answer(ctx context.Context, id int64, by mailtrace.Releaser) e
 	var first error
 	for _, other := range ids {
 		err := s.release(ctx, other, slices.Concat(answered.Waiting, answered.Released), by)
-		needless := other != id && (isKind(err, storage.KindNotFound) || errors.Is(err, errShared))
+		needless := other != id && isKind(err, storage.KindNotFound)
 		if first == nil && !needless {
 			first = err
 		}
@@ -105,19 +103,15 @@ func (s *Service) HasCopyFrom(ctx context.Context, sender string, account int64)
 // the given accounts, and returns true: the new offer must then not be delivered as well.
 func (s *Service) Retry(ctx context.Context, transaction [32]byte, accounts []int64) (bool, error) {
 	ids, err := s.Store.Challenged.WaitingOf(ctx, transaction)
-	if err != nil || len(ids) == 0 || s.Store.Level() < envelope.ChallengeLevel {
+	if err != nil || len(ids) == 0 {
 		return false, err
 	}
 	return true, s.release(ctx, ids[0], accounts, mailtrace.ByRetry)
 }
 
-var (
-	// ErrGone does not say whether somebody else has such a message.
-	ErrGone = &storage.Error{Op: "release a challenged message", Kind: storage.KindNotFound,
-		Hint: "no such message waits for you; it may have expired"}
-	errShared = &storage.Error{Op: "release a message for only one of its recipients", Kind: storage.KindUnavailable,
-		Hint: "upgrade all nodes, or ask an administrator to release it for all"}
-)
+// ErrGone does not say whether somebody else has such a message.
+var ErrGone = &storage.Error{Op: "release a challenged message", Kind: storage.KindNotFound,
+	Hint: "no such message waits for you; it may have expired"}
 
 // release delivers a copy to those of some accounts for which it waits.
 func (s *Service) release(ctx context.Context, id int64, accounts []int64, by mailtrace.Releaser) error {
@@ -143,22 +137,15 @@ func (s *Service) release(ctx context.Context, id int64, accounts []int64, by ma
 	}
 }
 
-// deliver makes one attempt. Older nodes can only put a message into the inboxes of all its accounts.
+// deliver makes one attempt.
 func (s *Service) deliver(ctx context.Context, k state.Copy, accounts []int64, by mailtrace.Releaser) error {
-	others := slices.DeleteFunc(slices.Concat(k.Waiting, k.Released), func(a int64) bool { return slices.Contains(accounts, a) })
-	if s.Store.Level() < envelope.ChallengeLevel {
-		if len(others) > 0 {
-			return errShared
-		}
-		return s.Store.ReleaseCopy(ctx, k.ID)
-	}
-
 	body, err := s.Store.OpenBody(ctx, k.Message)
 	if err != nil {
 		return err
 	}
 	defer body.Close()
 
+	others := slices.DeleteFunc(slices.Concat(k.Waiting, k.Released), func(a int64) bool { return slices.Contains(accounts, a) })
 	return s.Submitter().Release(ctx, submit.Challenged{
 		Release:  mailtrace.Release{Copy: k.ID, Arrived: k.Created, By: by},
 		Text:     io.NewSectionReader(body, 0, body.Size()),

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"trivet/internal/feature/correction/state"
-	"trivet/internal/mail/guest"
 	"trivet/storage"
 	"trivet/storage/mailbox"
 )
@@ -55,8 +54,8 @@ func (s Service) mistakeOf(ctx context.Context, r Retraction) (int64, state.Caus
 		return 0, "", err
 	}
 
-	mistake := state.CauseOfMove(s.Store.Level(), mailbox.Transferred{Source: to, Dest: from})
-	back := state.CauseOfMove(s.Store.Level(), mailbox.Transferred{Source: from, Dest: to})
+	mistake := state.CauseOfMove(mailbox.Transferred{Source: to, Dest: from})
+	back := state.CauseOfMove(mailbox.Transferred{Source: from, Dest: to})
 	if mistake == "" && back == "" {
 		return 0, "", nil
 	}
@@ -69,7 +68,7 @@ func (s Service) mistakeOf(ctx context.Context, r Retraction) (int64, state.Caus
 
 // mayCorrect reports whether a user's moves correct the filter of owner.
 func (s Service) mayCorrect(ctx context.Context, user storage.Account, owner int64) (bool, error) {
-	if user.ID == owner || s.Store.Level() < guest.Level {
+	if user.ID == owner {
 		return true, nil
 	}
 
@@ -96,7 +95,7 @@ func (s Service) before(
 			return nil, err
 		}
 		if m != nil {
-			bySender[senderOf(m)] = append(bySender[senderOf(m)], s.correctionsOf(m, mistake, 0)...)
+			bySender[senderOf(m)] = append(bySender[senderOf(m)], correctionsOf(m, mistake, 0)...)
 		}
 	}
 

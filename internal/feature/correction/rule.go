@@ -57,7 +57,7 @@ func (s Service) corrected(ctx context.Context, m *spam.Message, to spam.Recipie
 		return s.CheckFor(ctx, m, to)
 	}
 
-	keepers, err := s.Store.Keepers(ctx, to.Address, 0)
+	keepers, err := s.Store.Keepers(ctx, to.Address)
 	if err != nil || len(keepers) == 0 {
 		return nil, err
 	}

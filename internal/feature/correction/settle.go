@@ -57,7 +57,7 @@ func (s Service) resolve(ctx context.Context, account int64, mark state.Mark) ([
 			return nil, err
 		}
 	}
-	return s.correctionsOf(m, mark.Cause, mark.At), nil
+	return correctionsOf(m, mark.Cause, mark.At), nil
 }
 
 // read returns the header of a stored message with what it records, or nil if the message is gone.

@@ -26,10 +26,10 @@ func narrowed(origins []state.Origin, address string) (all []state.Origin) {
 	return all
 }
 
-// correctionsOf returns the corrections for a user's action that all nodes understand.
-func (s Service) correctionsOf(m *spam.Message, cause state.Cause, at int64) []state.Correction {
+// correctionsOf returns the corrections for a user's action, narrowed to the writer unless they are imported.
+func correctionsOf(m *spam.Message, cause state.Cause, at int64) []state.Correction {
 	all := correctionsFor(m, cause, at)
-	if s.Store.Level() < state.WriterLevel || cause == state.Imported {
+	if cause == state.Imported {
 		return all
 	}
 	return forWriter(m, all)

@@ -7,6 +7,7 @@ import (
 
 	"trivet/internal/feature/correction/state"
 	"trivet/storage"
+	"trivet/storage/storagetest"
 )
 
 func TestCorrectionFollowsTheWriter(t *testing.T) {
@@ -76,11 +77,21 @@ func (u *user) junkWriter(address string) {
 }
 
 func TestEarlierCorrectionIsForAllWriters(t *testing.T) {
-	u := newUser(t)
+	u, ctx := newUser(t), t.Context()
 	u.SetLevel(state.WriterLevel - 1)
-	u.junkWriter("max@rank.test")
+	advert := u.put("INBOX", robot+"\r\nReply-To: max@rank.test", "192.0.2.1 dmarc=pass", 0)
+	u.Must(storagetest.ErrorOf(u.Move(ctx, u.box("INBOX").ID, advert, u.box("Junk").ID)))
 
-	u.Must(u.RaiseLevel(t.Context(), storage.Level))
+	// A node settled the mark without narrowing it to the writer.
+	marks, err := u.Corrections.Marks(ctx, u.account.ID)
+	u.Must(err)
+	mark := marks[0]
+	m, err := u.service.read(ctx, mark.Message)
+	u.Must(err)
+	u.Must(u.Corrections.Settle(ctx, u.account.ID,
+		[]state.Settled{{Entry: mark.Entry, Message: mark.Message, Corrections: correctionsFor(m, mark.Cause, mark.At)}}))
+
+	u.Must(u.RaiseLevel(ctx, storage.Level))
 	u.expect(robot+"\r\nReply-To: omar@cafe.test", "192.0.2.1 dmarc=pass", blocked)
 }
 

@@ -32,7 +32,7 @@ func TestGroupJudgesTheAuthor(t *testing.T) {
 				If:   rule.Condition{Test: rule.Contains, Headers: []string{sourceField}, Value: "ann at"},
 				Then: []rule.Action{{Do: rule.Forward, Value: team}}}}))
 			submitter := submit.New(submit.Config{Hostname: "mx.example.org",
-				Store: f.Store, Directory: f.Store, Scripts: f.Store.Scripts(), Preferences: f.Store,
+				Store: f.Store, Scripts: f.Store.Scripts(), Preferences: f.Store,
 				Logger: f.service.cfg.Log, Clock: f.Clock.Now,
 				Limits: submit.Limits{Hourly: storage.SubmissionLimit{Messages: 1, Recipients: 1}}})
 			f.service.cfg.Prepare = func(ctx context.Context, m submit.Fetched) ([]storage.Delivery, error) {

@@ -126,12 +126,8 @@ func (s *Store) Set(ctx context.Context, key Key, level int) error {
 	return s.engine.Decide(ctx, kindSet, setLevel{key, level})
 }
 
-// Restore gives the copy of a program the level of its original, which may be [Unknown]. Below
-// [Recorded] it does nothing, because no program has a level of its own yet.
+// Restore gives the copy of a program the level of its original, which may be [Unknown].
 func (s *Store) Restore(ctx context.Context, key Key, level int) error {
-	if s.engine.Level() < Recorded {
-		return nil
-	}
 	return s.engine.Decide(ctx, kindSet, setLevel{key, level})
 }
 

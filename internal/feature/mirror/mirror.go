@@ -40,7 +40,7 @@ type Target interface {
 
 // State describes the account.
 type State struct {
-	Level     int    // the cluster's feature level; 0 from a node of release 0.6.0
+	Level     int    // the cluster's feature level, without which the command line of 0.7.0 refuses --follow
 	User      string // at the source; empty before the first pass
 	Changed   bool   // the mail was changed here, other than by the mirror
 	Folders   []Folder

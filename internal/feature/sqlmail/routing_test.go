@@ -194,14 +194,21 @@ func TestPersonalInboxEndsWithMembership(t *testing.T) {
 	f.wantRows("shared")
 }
 
-func TestInboxBesideAnEarlierRelease(t *testing.T) {
+func TestInboxAtLevel11(t *testing.T) {
 	f := newHelpDesk(t)
 	f.SetLevel(11)
-	f.write(help, "order")
-	f.write(help, "spam", f.ann.ID, f.chief.ID)
+
+	for subject, junk := range map[string]bool{"order": false, "spam": true} { // as nodes proposed it then: without a route
+		c := f.Content([]byte("Subject: " + subject + "\r\n\r\n"))
+		f.Must(storagetest.ErrorOf(f.Deliver(t.Context(), storage.Delivery{Transaction: c.Hash(), Content: c, Received: f.Clock.Now(),
+			Recipients: []int64{f.ann.ID, f.chief.ID},
+			Verdicts:   []storage.SpamVerdict{{Account: f.ann.ID, Junk: junk}, {Account: f.chief.ID, Junk: junk}},
+			Trail:      &storage.Trail{Sender: "lena@far.test", Remote: "192.0.2.1", To: []string{help}}})))
+	}
+
 	f.wantRows("order")
 	if n := f.Count("SELECT count(*) + (SELECT count(*) FROM sqlmail_expected) FROM sqlmail_arrived"); n != 0 {
-		t.Errorf("%d rows in tables that the other nodes lack", n)
+		t.Errorf("%d rows in tables of a later level", n)
 	}
 }
 

@@ -53,11 +53,12 @@ func TestDoubtfulRefusalNeedsARepeatAndExpires(t *testing.T) {
 	f.Sound()
 }
 
-func TestSuppressionAgreesWithOlderNodes(t *testing.T) {
+// The results in a log of level 11 have no verdict, so apply judges their replies.
+func TestSuppressionAtLevel11(t *testing.T) {
 	f := newShop(t, "sqlite")
 	f.SetLevel(11)
-	f.answer(0, storage.QueueResult{Outcome: storage.OutcomeFailed, Reply: "550 5.4.1 no", Verdict: bounce.Dead})
-	f.answer(0, storage.QueueResult{Outcome: storage.OutcomeFailed, Reply: "550 5.1.1 no", Command: bounce.Mail})
+	f.answer(0, storage.QueueResult{Outcome: storage.OutcomeFailed, Reply: "550 5.4.1 no"})
+	f.answer(0, storage.QueueResult{Outcome: storage.OutcomeFailed, Reply: "550 5.1.1 no"})
 	f.wantView(f.orders, "detail", "[[550 5.1.1 no]]")
 }
 

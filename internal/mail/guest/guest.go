@@ -17,12 +17,8 @@ func With(ctx context.Context, user, owner int64) context.Context {
 	return context.WithValue(ctx, key{}, user)
 }
 
-// Of returns the account that a command at a feature level names as its guest, or 0.
-func Of(ctx context.Context, level int) int64 {
-	if level < Level {
-		return 0
-	}
-
+// Of returns the account that a command names as its guest, or 0.
+func Of(ctx context.Context) int64 {
 	account, _ := ctx.Value(key{}).(int64)
 	return account
 }

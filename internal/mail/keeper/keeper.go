@@ -14,9 +14,6 @@ import (
 // has several readers.
 const Level = 19
 
-// UnreachableLevel is the feature level from which the postmaster hears that a target has refused a notice.
-const UnreachableLevel = 20
-
 // ViaFailureNotice is in the trace of a notice whose refusal the postmaster hears of; see [Notice.TellsOfFailure].
 const ViaFailureNotice = "report of a failure to the keeper"
 

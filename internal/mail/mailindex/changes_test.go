@@ -80,11 +80,7 @@ func TestChanges(t *testing.T) {
 }
 
 func TestStatesThatCannotBeUsed(t *testing.T) {
-	f, ctx := newFixture(t, 9), t.Context()
-	if err := f.MailIndex.StartLog(ctx, f.ann.ID); storage.KindOf(err) != storage.KindUnavailable {
-		t.Errorf("starting a log at level 9: %v", err)
-	}
-	f.Must(f.RaiseLevel(ctx, storage.Level))
+	f, ctx := newFixture(t, storage.Level), t.Context()
 	first := f.state()
 
 	behind := &fixture{storagetest.OpenFixture(t, storagetest.EmptyState(t)), f.ann}

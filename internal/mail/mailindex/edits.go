@@ -54,7 +54,7 @@ func (x *Index) Record(c *engine.Content) engine.Record { return x.engine.Record
 
 // Edit proposes an edit. After a conflict, this node has applied the change that caused it.
 func (x *Index) Edit(ctx context.Context, e Edit) (done Edited, err error) {
-	e.Guest = guest.Of(ctx, x.engine.Level())
+	e.Guest = guest.Of(ctx)
 
 	kind := kindEdit
 	if e.Append != nil {

@@ -58,7 +58,8 @@ func (f *fixture) add(name string, raw []byte) mailbox.Thread {
 	f.T.Helper()
 	f.Clock.Advance(time.Second)
 	box := f.box(name)
-	uid := f.MustAppend(box, raw, 0).UID
+	uid, err := f.AppendAtLevel(box.ID, raw, f.Clock.Now())
+	f.Must(err)
 	items, err := f.Items(f.T.Context(), box.ID, uids(uid, uid), mailbox.FieldThreadID, 0)
 	f.Must(err)
 	return items[0].Thread

@@ -17,10 +17,6 @@ import (
 // StartLog starts the change log of an account, unless it has one, so that other accounts do not
 // pay for a log. When it returns, this node has applied all earlier commands.
 func (x *Index) StartLog(ctx context.Context, account int64) error {
-	if !x.engine.Allows(kindEdit, 1) { // older releases would write other entries
-		return engine.Fail("start the change log", engine.KindUnavailable,
-			"some nodes run a release that is too old for this (below feature level 10); upgrade all nodes")
-	}
 	return x.engine.Decide(ctx, kindStartLog, startLog{account})
 }
 

@@ -83,7 +83,7 @@ func (m *model) change() {
 	switch n := m.random.IntN(40); {
 	case n < 18:
 		raw := mail(m.id(), m.id(), []string{"", m.id()}[m.random.IntN(2)])
-		_, err = m.Append(ctx, box.ID, m.Content(raw), 0, nil, time.Unix(m.random.Int64N(30)-5, 0))
+		_, err = m.AppendAtLevel(box.ID, raw, time.Unix(m.random.Int64N(30)-5, 0))
 	case n < 22:
 		_, err = m.Copy(ctx, box.ID, some, m.box(m.folder()).ID)
 	case n < 26:

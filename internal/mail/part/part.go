@@ -160,9 +160,6 @@ func stopScheduled(ctx context.Context, l *feature.Lockout, _ feature.Data) erro
 
 // revokeURLs revokes the account's IMAP URLs (RFC 4467).
 func revokeURLs(ctx context.Context, l *feature.Lockout, _ feature.Data) error {
-	if !l.Store.KeepsURLKeys() {
-		return nil
-	}
 	return l.Store.RemoveURLKeys(ctx, l.Account.ID)
 }
 

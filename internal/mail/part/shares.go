@@ -8,7 +8,6 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/base/opening"
 	"trivet/internal/feature"
 	"trivet/internal/feature/reach"
 	"trivet/internal/mail"
@@ -192,7 +191,7 @@ func passOnSending(ctx context.Context, d feature.Departure, owner storage.Accou
 	switch {
 	case err != nil:
 		return err
-	case len(closed) > 0 && d.Store.Level() >= opening.Level:
+	case len(closed) > 0:
 		return d.Store.AddMailSender(ctx, owner.ID, d.Successor.ID)
 	}
 	return d.Store.SetMailDelegate(ctx, owner.ID, d.Successor.ID, true)

@@ -145,9 +145,7 @@ const stopHolds = "UPDATE sent_hold SET problem = ?, due = 0 WHERE problem = ''"
 
 // Stop keeps an account's waiting messages from being sent, and returns their number.
 func (s *Store) Stop(ctx context.Context, account int64, problem string) (n int, err error) {
-	if s.engine.Allows(kindStop, 1) { // otherwise there are none
-		_, err = s.engine.Propose(ctx, kindStop, nil, stop{account, problem}, &n)
-	}
+	_, err = s.engine.Propose(ctx, kindStop, nil, stop{account, problem}, &n)
 	return n, err
 }
 

@@ -115,9 +115,6 @@ func (b create) Carries() []engine.Record { return b.Batch.Carries() }
 // [ErrStateMismatch] if the guard's state has passed, and with KindExists if another record has taken
 // the place that [Origin.Replaces] names.
 func (s *Store) Create(ctx context.Context, r Record, g Guard, all []queue.Delivery) (trace string, _ error) {
-	if !s.KeepsOrigins() {
-		r.Origin = nil
-	}
 	batch, err := s.queue.Batch(ctx, all)
 	if err == nil {
 		_, err = s.engine.Propose(ctx, kindCreate, nil, create{r, g, batch}, &trace)

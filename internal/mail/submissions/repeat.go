@@ -41,9 +41,6 @@ func (o *Origin) since(now int64) int64 {
 	return now - retryWindow.Milliseconds()
 }
 
-// KeepsOrigins reports whether the cluster's feature level stores a record's [Origin].
-func (s *Store) KeepsOrigins() bool { return s.engine.Allows(kindCreate, 2) }
-
 func addOrigin(t *engine.Tx, r Record) (err error) {
 	if o := r.Origin; o != nil {
 		_, err = t.DB.Exec("INSERT INTO sent_origin VALUES (?, ?, ?, ?, ?)",

@@ -56,12 +56,8 @@ func (r *router) admit(ctx context.Context, to storage.Recipient) (_ storage.Rec
 	}
 
 	groups := slices.Sorted(maps.Keys(closed))
-	if r.service.cfg.Directory == nil {
-		return storage.Recipient{Local: true}, []refusal{{Error: closed[groups[0]], group: groups[0]}}, nil
-	}
-
 	written := to.Route[0].Address
-	left, err := r.service.cfg.Directory.ResolveAvoiding(ctx, written, groups)
+	left, err := r.service.cfg.Store.ResolveAvoiding(ctx, written, groups)
 	if closed[written] != nil {
 		all = append(all, refusal{Error: closed[written], group: written})
 	}

@@ -75,7 +75,7 @@ func (t *Transaction) sentMarks(ctx context.Context, m *Message) (marks []script
 	store, ok := t.service.cfg.Store.(interface {
 		SpamChoiceOf(ctx context.Context, account int64) (storage.SpamChoice, error)
 	})
-	if !ok || len(ids) == 0 || len(domains) == 0 || !t.service.hasKeepers() { // much older nodes have no marks
+	if !ok || len(ids) == 0 || len(domains) == 0 {
 		return nil, nil
 	}
 

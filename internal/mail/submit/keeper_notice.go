@@ -25,7 +25,7 @@ func (s *Service) TellKeeper(ctx context.Context, id [32]byte, to storage.Accoun
 	if len(n.Notes) == 0 {
 		o.Kind = HeldNotice
 	}
-	if n.TellsOfFailure() && s.cfg.Directory != nil && s.cfg.Directory.Level() >= keeper.UnreachableLevel {
+	if n.TellsOfFailure() {
 		o.Trail.Via = keeper.ViaFailureNotice
 	}
 	return s.SendOwn(ctx, o)

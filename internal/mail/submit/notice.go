@@ -12,12 +12,12 @@ import (
 )
 
 // refusalNotice tells the owner of a rule that a group has refused the redirected message. The queue
-// collects that for the owner's next notice. It cannot for a user's message, or beside older nodes.
+// collects that for the owner's next notice. It cannot for a user's message.
 func (r *router) refusalNotice(
 	ctx context.Context, owner storage.Account, group string, refusal *Error,
 ) (messageCopy, error) {
 	key := "not forwarded " + owner.Address + " " + group
-	if r.user.ID == 0 && r.service.collectsNotes() {
+	if r.user.ID == 0 {
 		c := messageCopy{key: key, by: owner.Address, sender: r.from, external: queueEntries([]string{group}, storage.NotifyNever)}
 		return c.refused(refusal), nil
 	}

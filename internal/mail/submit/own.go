@@ -10,7 +10,6 @@ import (
 
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/envelope"
-	"trivet/internal/mail/held"
 	"trivet/internal/mail/route"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/spam"
@@ -98,9 +97,6 @@ func (s *Service) PrepareOwn(ctx context.Context, o Own) ([]storage.Delivery, er
 	}
 
 	all[0].Reports, all[0].Answer, all[0].Marks = o.Reports, o.Answer, o.Marks
-	if s.cfg.Directory != nil && s.cfg.Directory.Level() < held.Level {
-		all = withoutHeld(all)
-	}
 	return all, nil
 }
 
@@ -311,22 +307,6 @@ func (o *Own) directFailures(d *storage.Delivery, c *messageCopy) {
 	for i := range c.external {
 		d.Outbound.Recipients[i].Notify = notify
 	}
-}
-
-// withoutHeld leaves out the recipients that older nodes could not hold.
-func withoutHeld(all []storage.Delivery) []storage.Delivery {
-	return slices.DeleteFunc(all, func(d storage.Delivery) bool {
-		if d.Outbound == nil {
-			return false
-		}
-
-		d.Outbound.Recipients = slices.DeleteFunc(d.Outbound.Recipients, func(r storage.OutboundRecipient) bool { return r.Hold.For != "" })
-		if len(d.Recipients)+len(d.Outbound.Recipients) > 0 {
-			return false
-		}
-		d.Content.Close()
-		return true
-	})
 }
 
 // Judged returns whose spam verdicts the server's own message for a resolved address needs.

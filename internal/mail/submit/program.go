@@ -63,7 +63,7 @@ func (s *Service) SendFor(ctx context.Context, p Program, to []string, content i
 		return Sent{p.replaced, p.moved, cmp.Or(p.refusals...)}, nil
 	case err == nil:
 		return Sent{}, cmp.Or(cmp.Or(p.refusals...), errNoUser)
-	case !refusal.Temporary() && s.hasKeepers():
+	case !refusal.Temporary():
 		if err := t.reportRefusal(ctx, head, refusal); err != nil {
 			s.cfg.Logger.Warn("the postmaster was not told of a refusal", "id", t.id, "error", err)
 		}

@@ -23,7 +23,7 @@ func (b *prefixBuffer) Write(p []byte) (int, error) {
 
 // goesOnAfter notes the refusal of one recipient, if the others are to get the message all the same.
 func (t *Transaction) goesOnAfter(refusal *Error) bool {
-	if t.program == nil || refusal.Temporary() || !t.service.hasKeepers() {
+	if t.program == nil || refusal.Temporary() {
 		return false
 	}
 

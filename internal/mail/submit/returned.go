@@ -78,7 +78,7 @@ func (r *router) lateFailure(ctx context.Context, to *Recipient) ([]messageCopy,
 	m := r.message
 	text := headerAndBody{slices.Concat(m.header, []byte(m.separator)), m.spool, m.bodyOffset}
 	report, err := inbound.ReadReport(text, m.structure.Root, inbound.Envelope{NullSender: true, Trace: r.id}) // it need not name one
-	if err != nil || report == nil || report.Complaint || !r.service.hasKeepers() {
+	if err != nil || report == nil || report.Complaint {
 		return nil, nil // a report that cannot be read is mail like any other
 	}
 

@@ -210,14 +210,14 @@ func (r *router) failures(ctx context.Context, to *Recipient) ([]messageCopy, er
 	return r.refusedCopies(*to, refusals), nil
 }
 
-// checkTaken returns the refusal of a message that no destination takes. Older nodes cannot report the
-// refusal of a single copy. A program's message is stored all the same, to be returned to the postmaster.
+// checkTaken returns the refusal of a message that no destination takes. A program's message is stored all
+// the same, to be returned to the postmaster.
 func (t *Transaction) checkTaken(copies []messageCopy) error {
 	first := slices.IndexFunc(copies, func(c messageCopy) bool { return c.refusal != nil })
 	switch {
 	case len(copies) == 0:
 		return errNoUser
-	case first < 0, t.service.hasKeepers() && (t.program != nil || slices.ContainsFunc(copies, messageCopy.isTaken)):
+	case first < 0, t.program != nil, slices.ContainsFunc(copies, messageCopy.isTaken):
 		return nil
 	}
 	return copies[first].refusal

@@ -9,9 +9,7 @@ import (
 	"time"
 
 	"trivet/internal/mail/envelope"
-	"trivet/internal/mail/keeper"
 	"trivet/internal/mail/notice"
-	"trivet/internal/mail/route"
 	"trivet/internal/mail/sendas"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/spam"
@@ -23,6 +21,7 @@ import (
 // Store is the part of [storage.Store] that a [Service] uses.
 type Store interface {
 	Resolve(ctx context.Context, address string) (storage.Recipient, error)
+	ResolveAvoiding(ctx context.Context, address string, closed []string) (storage.Recipient, error)
 	Domains(ctx context.Context) ([]storage.Domain, error)
 	Account(ctx context.Context, id int64) (storage.Account, error)
 	DKIMKeys(ctx context.Context, domain string) ([]storage.DKIMKey, error)
@@ -43,12 +42,6 @@ type Store interface {
 	) (string, error)
 }
 
-// Directory is the part of [storage.Store] with which one destination can fail alone.
-type Directory interface {
-	ResolveAvoiding(ctx context.Context, address string, closed []string) (storage.Recipient, error)
-	Level() int
-}
-
 // Config configures a [Service]. Hostname, Store, Logger and Clock are required.
 type Config struct {
 	Hostname string // this server's name in header fields
@@ -61,8 +54,6 @@ type Config struct {
 	Policy   func() Policy
 	SpoolDir string // holds large messages temporarily; empty: the system's temporary directory
 
-	// Directory may be nil. One destination's refusal is then that of the whole message.
-	Directory Directory
 	// Scripts runs the recipients' rules and Sieve scripts. If it is nil, Store files the copies.
 	Scripts *scripts.Store
 	// Preferences gives the language of notices. If it is nil, they are in English.
@@ -130,16 +121,6 @@ func (s *Service) Ready(ctx context.Context) error {
 		return nil
 	}
 	return s.cfg.Healthy(ctx)
-}
-
-// hasKeepers reports whether all nodes have [route.KeeperLevel].
-func (s *Service) hasKeepers() bool {
-	return s.cfg.Directory != nil && s.cfg.Directory.Level() >= route.KeeperLevel
-}
-
-// collectsNotes reports whether all nodes have [keeper.Level].
-func (s *Service) collectsNotes() bool {
-	return s.cfg.Directory != nil && s.cfg.Directory.Level() >= keeper.Level
 }
 
 // sendAs returns the rule for the addresses that a user may send as.

@@ -63,11 +63,9 @@ func hasRouting(address string) bool {
 	return strings.ContainsAny(address, "%!") || strings.Count(address, "@") > 1
 }
 
-const sharedKey = "shared"
-
 // toShared returns the copy for the recipients on a server that shares their domain. It keeps its sender.
 func (r *router) toShared(recipients []Recipient) messageCopy {
-	c := messageCopy{key: sharedKey, sender: r.from}
+	c := messageCopy{key: "shared", sender: r.from}
 	for _, to := range recipients {
 		if to.toShared {
 			c.external = append(c.external, storage.OutboundRecipient{Address: to.Path.String()})

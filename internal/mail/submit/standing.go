@@ -54,8 +54,7 @@ func (t *Transaction) standing(m *Message) standing {
 }
 
 // senderHears reports whether the envelope sender of a copy is told if it fails. Otherwise the queue gives
-// it to a keeper. As a backup MX, and beside older nodes, there is no keeper's return address,
-// so a doubtful sender is told too.
+// it to a keeper. As a backup MX there is no keeper's return address, so a doubtful sender is told too.
 func (t *Transaction) senderHears(m *Message, c *messageCopy) bool {
 	if c.forGroup || c.fetched || c.returned != nil { // the sender is an address of ours, or was proven earlier
 		return true
@@ -66,5 +65,5 @@ func (t *Transaction) senderHears(m *Message, c *messageCopy) bool {
 	}
 
 	s := t.standing(m)
-	return s == provenSender || s == doubtfulSender && (c.key == primaryKey || !t.service.hasKeepers() && c.key != sharedKey)
+	return s == provenSender || s == doubtfulSender && c.key == primaryKey
 }

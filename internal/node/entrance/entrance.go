@@ -20,7 +20,6 @@ func New(r *replica.Replica) *submit.Service {
 		Logger:      r.Log,
 		Clock:       r.Now,
 		SpoolDir:    r.Dir.Path("local/spool"),
-		Directory:   r.Store,
 		Scripts:     r.Store.Scripts(),
 		Preferences: r.Store,
 		SRSKey:      r.Secret(SRSKey),

@@ -15,8 +15,6 @@ import (
 )
 
 const (
-	// Level is the feature level from which all nodes follow the cluster's policies.
-	Level = 17
 	// Setting names the replicated setting that has the cluster's [Values].
 	Setting = "cluster.policies"
 	// NodeSetting, followed by a node's ID, names the setting with that node's own [Values].

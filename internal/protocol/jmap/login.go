@@ -14,9 +14,6 @@ import (
 	"trivet/internal/base/plaintext"
 )
 
-// Level is the feature level from which JMAP is served.
-const Level = 10
-
 const barrierTimeout = 10 * time.Second
 
 var (
@@ -27,7 +24,6 @@ var (
 	errNoTLS       = HTTPError(http.StatusForbidden, "JMAP needs TLS; use https")
 	errUnavailable = HTTPError(http.StatusServiceUnavailable,
 		"the server is starting or cannot confirm that its data is current; try again")
-	errLevel = HTTPError(http.StatusServiceUnavailable, "JMAP starts once all nodes are upgraded")
 )
 
 // CatchUp waits until this node has all acknowledged writes, so that it knows every state, blob and
@@ -35,11 +31,8 @@ var (
 func (s *Server) CatchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
-	switch {
-	case s.cfg.Auth() == nil || s.cfg.Barrier(ctx) != nil:
+	if s.cfg.Auth() == nil || s.cfg.Barrier(ctx) != nil {
 		return errUnavailable
-	case s.cfg.Store.Level() < Level:
-		return errLevel
 	}
 	return nil
 }

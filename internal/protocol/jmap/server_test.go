@@ -152,9 +152,6 @@ func TestUnavailable(t *testing.T) {
 	f := newFixture(t)
 	f.CutOff.Store(true)
 	f.Ann.Do(503, "GET", jmap.SessionPath, "")
-	f.CutOff.Store(false)
-	f.SetLevel(jmap.Level - 1)
-	f.Ann.Do(503, "GET", jmap.SessionPath, "").Want(`{"detail": "JMAP starts once all nodes are upgraded"}`)
 }
 
 func FuzzRequest(f *testing.F) {

@@ -116,21 +116,18 @@ func TestSizesAndLineEnds(t *testing.T) {
 }
 
 func TestQuitCommits(t *testing.T) {
-	for level, commands := range map[int]int{8: 2, 9: 1} {
-		f := newFixture(t, short, short, short, short)
-		f.SetLevel(level)
-		f.MustAppend(f.inbox, []byte(short), storage.FlagDeleted)
-		c := f.login()
-		c.Say("DELE 2\r\nRSET\r\nDELE 1\r\nDELE 3\r\nDELE 3\r\nSTAT", ok, ok, ok, ok, "-ERR…", "+OK 3 51")
-		f.wantFlags(0, 0, 0, 0, storage.FlagDeleted)
-		before := f.Machine().Applied()
-		c.Say("QUIT", ok, "EOF")
-		f.wantFlags(0, 0, storage.FlagDeleted)
-		if got := int(f.Machine().Applied() - before); got != commands {
-			t.Errorf("level %d: QUIT took %d commands, want %d", level, got, commands)
-		}
-		f.login().Say("UIDL", ok, "1 00000002…", "2 00000004…", "3 00000005…", ".")
+	f := newFixture(t, short, short, short, short)
+	f.MustAppend(f.inbox, []byte(short), storage.FlagDeleted)
+	c := f.login()
+	c.Say("DELE 2\r\nRSET\r\nDELE 1\r\nDELE 3\r\nDELE 3\r\nSTAT", ok, ok, ok, ok, "-ERR…", "+OK 3 51")
+	f.wantFlags(0, 0, 0, 0, storage.FlagDeleted)
+	before := f.Machine().Applied()
+	c.Say("QUIT", ok, "EOF")
+	f.wantFlags(0, 0, storage.FlagDeleted)
+	if got := f.Machine().Applied() - before; got != 1 {
+		t.Errorf("QUIT took %d commands, want 1", got)
 	}
+	f.login().Say("UIDL", ok, "1 00000002…", "2 00000004…", "3 00000005…", ".")
 }
 
 func TestOnlyRetrMarksAsRead(t *testing.T) {

@@ -6,8 +6,6 @@ import (
 )
 
 const (
-	// Level is the feature level from which every node can read patches.
-	Level = 9
 	// minFile is the size in bytes below which a file is always copied whole.
 	minFile = 1 << 20
 	// maxPatches limits a chain, and so the requests of a restore and the time for which deleted

@@ -157,7 +157,7 @@ func (s *Store) Configure(ctx context.Context, to Policy) error {
 func (s *Store) configureAs(ctx context.Context, owner string, to Policy) error {
 	b := configure{Location: to.Location, Access: to.Access, After: to.After.Milliseconds(),
 		Cache: to.Cache, Owner: owner}
-	if to.Location == "" || !s.engine.Allows(s.configure, 1) { // Decide explains the feature level
+	if to.Location == "" {
 		return s.engine.Decide(ctx, s.configure, b)
 	}
 	if owner == "self" {

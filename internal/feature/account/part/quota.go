@@ -22,7 +22,7 @@ const relieved = 80
 
 // warnOfQuotas mails each user once whose mailbox has become nearly full.
 func (p Accounts) warnOfQuotas(ctx context.Context) error {
-	if !p.Effective().QuotaNotice || p.Store.Level() < mailbox.NoticeLevel {
+	if !p.Effective().QuotaNotice {
 		return nil
 	}
 

@@ -64,12 +64,7 @@ type (
 )
 
 func (a assistants) turnOn(ctx context.Context, in sso.OAuth) (Endpoint, error) {
-	const op = "allow assistants"
-	if err := a.Store.Assistants.CheckLevel(op); err != nil {
-		return Endpoint{}, err
-	}
-
-	issuer, err := a.sso.ChooseIssuer(ctx, op, in.Issuer)
+	issuer, err := a.sso.ChooseIssuer(ctx, "allow assistants", in.Issuer)
 	if err != nil {
 		return Endpoint{}, err
 	}

@@ -53,14 +53,6 @@ var (
 	kindForgetCalls = engine.Declare(&commands, 1023, applyForgetCalls).Since(assistantLevel).Freeing()
 )
 
-// CheckLevel fails until all nodes know assistants.
-func (s *Store) CheckLevel(op string) error {
-	if s.engine.Level() < assistantLevel {
-		return engine.Fail(op, engine.KindUnavailable, fmt.Sprintf("this needs feature level %d; upgrade all nodes", assistantLevel))
-	}
-	return nil
-}
-
 type allowAssistants struct {
 	Redirects string `cbor:"1,keyasint"`
 }

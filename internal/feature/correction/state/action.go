@@ -16,8 +16,11 @@ import (
 	"trivet/storage/queue"
 )
 
-// CauseOfMove returns the cause of the corrections that a move makes at a feature level, or "".
-func CauseOfMove(level int, e mailbox.Transferred) Cause {
+// CauseOfMove returns the cause of the corrections that a move makes, or "".
+func CauseOfMove(e mailbox.Transferred) Cause { return causeAt(junkmove.Level, e) }
+
+// causeAt is [CauseOfMove] for a command that is applied at a feature level.
+func causeAt(level int, e mailbox.Transferred) Cause {
 	switch junkmove.Of(level, e) {
 	case junkmove.Junk:
 		return Junk
@@ -32,7 +35,7 @@ func CauseOfMove(level int, e mailbox.Transferred) Cause {
 }
 
 func markMoved(t *engine.Tx, e mailbox.Transferred) error {
-	cause := CauseOfMove(t.Level, e)
+	cause := causeAt(t.Level, e)
 	if cause == "" {
 		return nil
 	}
@@ -52,7 +55,7 @@ func markAppended(t *engine.Tx, e edit.Appended) error {
 		move.Source.SpecialUse = mailbox.UseJunk
 	}
 
-	cause := CauseOfMove(t.Level, move)
+	cause := causeAt(t.Level, move)
 	if cause == "" || cause == NotJunk && e.Name != mailbox.Inbox { // other folders may be a restored backup
 		return nil
 	}

@@ -21,11 +21,7 @@ import (
 	"trivet/raft"
 )
 
-const (
-	pathState = "/encryption"
-	// firstLevel is the feature level of the first release that can encrypt.
-	firstLevel = 12
-)
+const pathState = "/encryption"
 
 type part struct {
 	*replica.Replica
@@ -66,9 +62,6 @@ func serveState(w http.ResponseWriter, _ *http.Request) {
 
 // stateOf returns "" for a node that does not answer, which other checks report.
 func (p part) stateOf(ctx context.Context, m raft.Member) (state encryption.State) {
-	if m.Level > 0 && m.Level < firstLevel {
-		return encryption.Off
-	}
 	if !m.InContact() {
 		return ""
 	}

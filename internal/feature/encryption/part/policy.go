@@ -38,8 +38,6 @@ func (p part) require(ctx context.Context, in Requirement) (encryption.Policy, e
 	switch status, err := p.backups.Status(ctx); {
 	case err != nil:
 		return policy, err
-	case p.Store.Level() < encryption.PolicyLevel:
-		return policy, control.Invalid(op, "upgrade all nodes first")
 	case policy.Backups && status.Schedule.Where != "" && len(status.Schedule.Recipients) == 0:
 		return policy, control.Invalid(op, "the scheduled backups would stop; first run 'trivet backup schedule --recipient KEY'")
 	}

@@ -31,15 +31,9 @@ func (a Activation) decision() state.Decision {
 	return state.Keep
 }
 
-// tracksInherited reports whether the feature level lets the gate pause and resume work.
-func (p *part) tracksInherited() bool { return p.Store.Level() >= state.InheritLevel }
-
 func (p *part) activate(ctx context.Context, in Activation) (result Activated, err error) {
-	switch {
-	case in.Release && in.Discard:
+	if in.Release && in.Discard {
 		return result, control.Invalid("activate", "give either --release or --discard")
-	case in.decision() != state.Keep && !p.tracksInherited():
-		return result, control.Invalid("activate", "--release and --discard work only after all nodes are upgraded; upgrade the others first")
 	}
 
 	p.mu.Lock()
@@ -54,10 +48,8 @@ func (p *part) activate(ctx context.Context, in Activation) (result Activated, e
 		return result, err
 	}
 
-	if p.tracksInherited() {
-		if err := p.Gate.Activate(ctx, in.decision()); err != nil {
-			return result, fmt.Errorf("the server is active, but some work still waits; fix this, and repeat the command: %w", err)
-		}
+	if err := p.Gate.Activate(ctx, in.decision()); err != nil {
+		return result, fmt.Errorf("the server is active, but some work still waits; fix this, and repeat the command: %w", err)
 	}
 
 	result.Waiting, err = p.Gate.Waiting(ctx)

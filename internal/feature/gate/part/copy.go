@@ -50,10 +50,6 @@ func (p *part) declareCopy(ctx context.Context) error {
 
 // pauseInherited does for a cluster what the recovery does for the copy of a single node.
 func (p *part) pauseInherited(ctx context.Context) error {
-	if !p.tracksInherited() {
-		return nil
-	}
-
 	if err := p.Store.Gate.NoteCopy(ctx, p.started); err != nil {
 		return err
 	}

@@ -16,10 +16,6 @@ import (
 
 // findings advises installations that pass junk or unscanned mail on, and tells of mail that waits.
 func (h heldMail) findings(ctx context.Context) (all []health.Finding) {
-	if h.store.Level() < held.Level {
-		return nil
-	}
-
 	settings, settingsErr := h.settings(ctx)
 	leaves, leavesErr := h.passesMailOn(ctx)
 	copies, err := h.store.HeldCopies(ctx, held.Filter{})

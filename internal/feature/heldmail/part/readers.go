@@ -30,9 +30,6 @@ func (h heldMail) jobs() []work.Job {
 
 // serveReaders goes on after an error, so that one copy or account stops no other.
 func (h heldMail) serveReaders(ctx context.Context) error {
-	if h.store.Level() < route.KeeperLevel {
-		return nil
-	}
 	return errors.Join(
 		h.each(ctx, fmt.Sprint("reader = ", held.Pending), h.findReader),
 		h.each(ctx, "rescued", h.sendRescued),
@@ -59,7 +56,7 @@ func (h heldMail) each(ctx context.Context, condition string, do func(context.Co
 // Nobody sees what was held for an address that is gone, or for an earlier holder.
 func (h heldMail) findReader(ctx context.Context, c held.Copy) error {
 	to, resolveErr := h.resolve(ctx, c)
-	keepers, err := h.store.Keepers(ctx, c.For, 0)
+	keepers, err := h.store.Keepers(ctx, c.For)
 	if err := cmp.Or(resolveErr, err); err != nil {
 		return err
 	}
@@ -76,10 +73,8 @@ func (h heldMail) findReader(ctx context.Context, c held.Copy) error {
 	isRead := slices.ContainsFunc(mailboxes, func(a storage.Account) bool { return !a.Disabled || a.ID == r.Account })
 	r.Show = !c.Spare || !isRead
 
-	if h.store.Level() >= keeper.Level {
-		if err := cmp.Or(h.addReaders(ctx, c, &r), h.tellPostmaster(ctx, c, keepers[0])); err != nil {
-			return err
-		}
+	if err := cmp.Or(h.addReaders(ctx, c, &r), h.tellPostmaster(ctx, c, keepers[0])); err != nil {
+		return err
 	}
 	return h.store.ReadHeld(ctx, r)
 }
@@ -114,7 +109,7 @@ func (h heldMail) tellPostmaster(ctx context.Context, c held.Copy, reader storag
 		return nil
 	}
 
-	postmasters, err := h.store.Keepers(ctx, "@"+textutil.DomainOf(reader.Address), 0)
+	postmasters, err := h.store.Keepers(ctx, "@"+textutil.DomainOf(reader.Address))
 	if err != nil {
 		return err
 	}

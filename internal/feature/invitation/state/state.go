@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"fmt"
 	"time"
 
 	"zombiezen.com/go/sqlite"
@@ -86,15 +85,10 @@ func errSignOn(op string) error {
 
 // Check fails if a new account with a canonical address could not be invited.
 func (s *Store) Check(ctx context.Context, address string) error {
-	op := "invite " + address
-	if s.engine.Level() < invitationLevel {
-		return engine.Fail(op, engine.KindUnavailable, fmt.Sprintf("this needs feature level %d; upgrade all nodes", invitationLevel))
-	}
-
 	found, err := engine.List(ctx, s.engine, "SELECT 1 FROM (SELECT 0 AS id, id AS domain_id FROM domain WHERE name = ?) a WHERE "+signsOn,
 		engine.FirstText, directory.DomainOf(address))
 	if len(found) > 0 {
-		return errSignOn(op)
+		return errSignOn("invite " + address)
 	}
 	return err
 }

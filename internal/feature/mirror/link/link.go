@@ -25,9 +25,6 @@ const (
 	Protocol = "mirror"
 )
 
-// AnyLevel is the query parameter of a client that only reads the state, which is empty below [mirror.Level].
-const AnyLevel = "any-level"
-
 // callTime limits one call.
 const callTime = 5 * time.Minute
 

@@ -3,12 +3,10 @@ package part
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/http"
 
 	"trivet/internal/feature"
-	"trivet/internal/feature/mirror"
 	"trivet/internal/feature/mirror/link"
 	"trivet/node/control"
 	"trivet/node/replica"
@@ -30,8 +28,7 @@ func Feature(r *replica.Replica) feature.Part {
 var accountData = feature.Declare(feature.Records("mirror_folder mirror_missing mirror_origin"))
 
 func (m mirrors) serve(w http.ResponseWriter, r *http.Request) {
-	query := r.URL.Query()
-	account, err := m.account(r.Context(), query.Get("account"), query.Has(link.AnyLevel))
+	account, err := m.account(r.Context(), r.URL.Query().Get("account"))
 	if err != nil {
 		control.Respond(w, nil, err)
 		return
@@ -41,7 +38,7 @@ func (m mirrors) serve(w http.ResponseWriter, r *http.Request) {
 }
 
 // account catches up with the leader, since an earlier pass may have used another node, and returns an account's ID.
-func (m mirrors) account(ctx context.Context, address string, anyLevel bool) (int64, error) {
+func (m mirrors) account(ctx context.Context, address string) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, control.Timeout)
 	defer cancel()
 	if err := m.ReadBarrier(ctx); err != nil {
@@ -55,9 +52,6 @@ func (m mirrors) account(ctx context.Context, address string, anyLevel bool) (in
 		return 0, &storage.Error{Op: op, Kind: storage.KindOf(err), Hint: "see 'trivet account list'"}
 	case a.Service:
 		return 0, control.Invalid(op, "a program's account has no mail")
-	case !anyLevel && m.Store.Level() < mirror.Level:
-		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable,
-			Hint: fmt.Sprintf("this needs feature level %d; upgrade all nodes", mirror.Level)}
 	}
 	return a.ID, nil
 }

@@ -13,7 +13,6 @@ import (
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/health"
-	"trivet/storage"
 )
 
 // The operations.
@@ -116,16 +115,6 @@ func isOptional(name string) bool {
 	})
 }
 
-// levelOf returns the feature level from which all nodes follow a policy.
-func levelOf(name string) int {
-	for _, k := range new(config.Default()).Policies() {
-		if k.Name == name {
-			return max(policy.Level, k.Value.(interface{ Level() int }).Level())
-		}
-	}
-	return policy.Level
-}
-
 func (p part) remove(ctx context.Context, in control.Named) (Policy, error) {
 	return p.change(ctx, Change{Name: in.Name})
 }
@@ -135,9 +124,6 @@ func (p part) change(ctx context.Context, in Change) (Policy, error) {
 	value, err := policy.Canonical(in.Name, in.Value)
 	if err != nil {
 		return Policy{}, control.Invalid(op, "%v", err)
-	}
-	if p.Store.Level() < levelOf(in.Name) {
-		return Policy{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Hint: "finish the upgrade of all nodes"}
 	}
 
 	shared, err := policy.Load(ctx, p.Store, policy.Setting)
@@ -162,7 +148,7 @@ func (p part) change(ctx context.Context, in Change) (Policy, error) {
 // findings names the nodes that depart from the cluster's value, or from each other.
 func (p part) findings(ctx context.Context) (found []health.Finding) {
 	all, nodes, err := p.survey(ctx)
-	if err != nil || p.Store.Level() < policy.Level { // an earlier release does not tell its values
+	if err != nil {
 		return nil
 	}
 

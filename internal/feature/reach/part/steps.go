@@ -91,7 +91,7 @@ func (d *description) addJunk(ctx context.Context, s route.Step) error {
 		return nil
 	}
 
-	keepers, err := d.store.Keepers(ctx, s.Forwarder(), 0)
+	keepers, err := d.store.Keepers(ctx, s.Forwarder())
 	if len(keepers) > 0 && d.question.sees(keepers[0].Address) {
 		d.add(route.PreviewStep{Address: s.Address, Kind: "keeper", To: []string{keepers[0].Address}, Depends: true})
 	}

@@ -188,9 +188,6 @@ type addPaused Settings
 // Layout implements [engine.Layered].
 func (b addPaused) Layout() uint8 { return Settings(b).Layout() }
 
-// CanAddPaused reports whether the feature level allows [Store.AddPaused].
-func (s *Store) CanAddPaused() bool { return s.engine.Allows(kindAddPaused, 1) }
-
 // AddPaused is like Add, but the hook sends nothing until it is resumed.
 func (s *Store) AddPaused(ctx context.Context, h Settings) error {
 	return s.engine.Decide(ctx, kindAddPaused, addPaused(h))

@@ -9,17 +9,9 @@ import (
 	"trivet/storage/mailbox"
 )
 
-// planLevel is the feature level from which a delivery can carry a [Plan].
-const planLevel = 9
-
 // KeepUnforwarded changes a decision whose redirect was skipped, so that the message is stored, and not in
 // Trash. Its owner has meant to delete a message that somebody else has got.
 func (s *Store) KeepUnforwarded(ctx context.Context, d *Decision, skipped sieve.Action) error {
-	if s.engine.Level() < planLevel {
-		d.Filing.Trash = false
-		return nil
-	}
-
 	uses, err := s.specialUses(ctx, d.Account)
 	if err != nil {
 		return err

@@ -98,7 +98,7 @@ func (s *saver) keepBlobs(ctx context.Context, content int64) error {
 // the old one or sends the new one.
 func (s *saver) needsAnother(equal *emails.Email) bool {
 	return slices.Contains(s.doomed(), equal.ID) || s.Ahead("Email/set", strconv.Quote(objectid.Email(equal.ID))) ||
-		s.Ahead("EmailSubmission/set", "") && s.service.Store.Submissions.KeepsOrigins()
+		s.Ahead("EmailSubmission/set", "")
 }
 
 // doomed returns the existing emails that the call is asked to destroy.

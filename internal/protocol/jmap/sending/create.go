@@ -112,7 +112,7 @@ func (w *setter) send(m *mail.Content, how mail.Sending) (trace string, _ error)
 		return "", err
 	}
 	// An email that the request has created is new, even if a destroyed one had the same content.
-	how.Guard.NoRetry = how.Origin.EmailCreation != "" && w.Store.KeepsOrigins()
+	how.Guard.NoRetry = how.Origin.EmailCreation != ""
 	trace, err := w.user.Send(w.ctx, m, how)
 	if how.Origin.Replaces != 0 && storage.KindOf(err) == storage.KindExists {
 		return "", errRescheduled

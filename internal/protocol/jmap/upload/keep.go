@@ -16,12 +16,8 @@ type keep struct {
 func keptName(content int64) string { return fmt.Sprint("message ", content) }
 
 // Keep treats a stored message as an upload, so that its parts can be attached after it has been
-// deleted. The caller checks that the user may read the message. Below feature level 12, Keep does
-// nothing.
+// deleted. The caller checks that the user may read the message.
 func (s *Store) Keep(ctx context.Context, p Place, content int64) error {
-	if !s.engine.Allows(kindKeep, 1) {
-		return nil
-	}
 	return s.engine.Decide(ctx, kindKeep, keep{p, content})
 }
 
