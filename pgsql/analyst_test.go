@@ -108,17 +108,6 @@ func TestUUIDsOfVersion7(t *testing.T) {
 	})
 }
 
-func TestUUIDv7WaitsForAllNodes(t *testing.T) {
-	t.Parallel()
-	conn := connect(t, serveDatabase(t, earlierStore(t), "postgresql"))
-	const define = "CREATE TABLE t (id uuid DEFAULT uuidv7())"
-	if got := rowsOf(t, conn, define); !strings.HasPrefix(got, "0A000") {
-		t.Errorf("got %q, want a refusal", got)
-	}
-
-	ask(t, conn, "CREATE FUNCTION uuidv7() RETURNS uuid RETURN gen_random_uuid(); "+define)
-}
-
 func TestTooManyParametersNameTheLimit(t *testing.T) {
 	t.Parallel()
 	if got := rowsOf(t, connect(t, startTrivetIn(t, "postgresql")), "SELECT $32767"); !strings.Contains(got, "at most 32766 parameters") {

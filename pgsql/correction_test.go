@@ -2,37 +2,34 @@ package pgsql_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/unchecked"
 	"trivet/internal/testkit/need"
 	"trivet/pgsql"
-	"trivet/storage/storagetest"
 )
 
-// earlierStore returns a store whose definitions get the translation of release 0.4.0.
-func earlierStore(t *testing.T) *storagetest.Fixture {
-	store := storagetest.NewFixture(t)
-	store.SetLevel(correction.Level - 1)
-	return store
+// earlierDatabase connects to a database with the stored definitions of a file in testdata/earlier.
+func earlierDatabase(t *testing.T, name string) *pgconn.PgConn {
+	conn := connect(t, startTrivetIn(t, "postgresql"))
+	ask(t, conn, "SET trivet.untranslated = on")
+	ask(t, conn, string(pgsql.Must(os.ReadFile("testdata/earlier/"+name+".sql"))))
+	ask(t, conn, "SET trivet.untranslated = off")
+	return conn
 }
 
 // TestDefinitionsKeepTheirResults stores rows that are valid only by the results of earlier releases.
 func TestDefinitionsKeepTheirResults(t *testing.T) {
 	t.Parallel()
-	conn := connect(t, serveDatabase(t, earlierStore(t), "postgresql"))
+	conn := earlierDatabase(t, "patterns")
 
 	keys := []string{`regexp_replace(a, '\mber', '')`, "(doc ->> 0)", "(doc -> 0)", "regexp_replace(a, pattern, '')"}
 	const insert = `INSERT INTO t VALUES ('über', '[10]', 'x')`
-	ask(t, conn, `CREATE TABLE t (a text CHECK (a ~ '\yber'), doc jsonb, pattern text);
-		INSERT INTO t VALUES ('bert', '10', 'x'); `+insert)
-	for _, key := range keys {
-		ask(t, conn, "CREATE UNIQUE INDEX ON t ("+key+")")
-	}
+	ask(t, conn, `INSERT INTO t VALUES ('bert', '10', 'x'); `+insert)
 	ask(t, conn, "ALTER TABLE t ADD b text DEFAULT 'über'; CREATE INDEX ON t ((doc[1]))")
 
 	for _, key := range keys {
@@ -56,11 +53,9 @@ func TestDefinitionsKeepTheirResults(t *testing.T) {
 // The check and the bounds accept a day of 2024, as in 0.3.0 and unlike in PostgreSQL.
 func TestCastOfADateToTextKeepsIndexesAndDefinitions(t *testing.T) {
 	t.Parallel()
-	conn := connect(t, serveDatabase(t, earlierStore(t), "postgresql"))
+	conn := earlierDatabase(t, "dates")
 
 	const insert = "INSERT INTO t VALUES (1, '2024-02-29')"
-	ask(t, conn, `CREATE TABLE t (id int, day date CHECK (day::text > '2025'));
-		CREATE UNIQUE INDEX ON t (id) WHERE day::text > '2025'; CREATE INDEX ON t (day)`)
 	ask(t, conn, insert)
 	ask(t, conn, insert+" ON CONFLICT (id) WHERE day::text > '2025' DO NOTHING")
 
@@ -73,9 +68,7 @@ func TestCastOfADateToTextKeepsIndexesAndDefinitions(t *testing.T) {
 		t.Errorf("got %s rows, want 1", got)
 	}
 
-	ask(t, conn, `CREATE TABLE whole (day date) PARTITION BY RANGE ((day::text));
-		CREATE TABLE part PARTITION OF whole FOR VALUES FROM ('2025') TO (MAXVALUE);
-		INSERT INTO whole VALUES ('2024-02-29')`)
+	ask(t, conn, `INSERT INTO whole VALUES ('2024-02-29')`)
 	if got := ask(t, conn, "SELECT count(*) FROM part"); got != "1" {
 		t.Errorf("got %s rows in the partition, want 1", got)
 	}

@@ -8,12 +8,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"trivet/internal/pgsql/gin"
 	"trivet/internal/storage/sqlhook"
 	"trivet/internal/testkit/need"
 	"trivet/internal/testkit/sqlscript"
 	"trivet/pgsql"
-	"trivet/storage/storagetest"
 )
 
 // These tests read counters of the whole process, and so must not be parallel.
@@ -201,12 +199,9 @@ func TestUnbuiltIndexesWarn(t *testing.T) {
 	}
 }
 
-func TestGINWaitsForAllNodes(t *testing.T) {
+func TestReindexBuildsGINOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
-	store := storagetest.NewFixture(t)
-	store.SetLevel(gin.Level - 1)
-
-	conn := connect(t, serveDatabase(t, store, "postgresql"))
+	conn := earlierDatabase(t, "gin")
 	const query = "SELECT count(*) FROM t WHERE doc ? 'a'"
 	check := func(want string) {
 		t.Helper()
@@ -215,10 +210,8 @@ func TestGINWaitsForAllNodes(t *testing.T) {
 		}
 	}
 
-	ask(t, conn, `CREATE TABLE t AS SELECT jsonb_build_object(chr(g), 1) AS doc FROM generate_series(1, 900) g`)
-	ask(t, conn, "CREATE INDEX ON t USING gin (doc)")
+	ask(t, conn, `INSERT INTO t SELECT jsonb_build_object(chr(g), 1) FROM generate_series(1, 900) g`)
 	check("SCAN")
-	store.SetLevel(gin.Level)
 	ask(t, conn, "REINDEX DATABASE test")
 	check("SEARCH")
 }

@@ -20,16 +20,6 @@ const (
 	maxPause   = time.Second // between attempts
 )
 
-// leaseStore is the store's API for named leases, which also guards certificate orders.
-type leaseStore interface {
-	LockCertificates(ctx context.Context, name, holder string, life time.Duration) (
-		storage.CertificateLock, error)
-	ExtendCertificateLock(ctx context.Context, l storage.CertificateLock, life time.Duration) error
-	UnlockCertificates(ctx context.Context, l storage.CertificateLock) error
-}
-
-var _ leaseStore = (*storage.Store)(nil)
-
 // advisoryLock is a lock that a session holds. [sqlfunc.Context.Locks] counts its session-level holds.
 type advisoryLock struct {
 	transaction bool // held by the current transaction
@@ -113,8 +103,8 @@ func (e *executor) lock(key string, transaction bool) (err error) {
 // A new lock needs a lease, and then a check that no other transaction holds it on the leader.
 func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 	if e.locks[key] == nil {
-		store := e.session.server.leases
-		if store == nil || e.session.database == storage.MailDatabase { // all accounts share the mail database
+		store := e.session.server.cfg.Databases
+		if e.session.database == storage.MailDatabase { // all accounts share the mail database
 			return false, pgsql.Unsupported("an advisory lock in this database", "use another")
 		}
 		if len(e.locks) >= maxLocks {
@@ -175,7 +165,7 @@ func (e *executor) adoptLocks(counts map[string]int) error {
 // If renewal fails, it ends the session before the lease can expire. asked is when the lease was
 // requested.
 func (s *session) renewLease(
-	store leaseStore, lease storage.CertificateLock, asked time.Time,
+	store Databases, lease storage.CertificateLock, asked time.Time,
 ) (release func()) {
 	const safe = leaseLife - leaseRenew
 	lost := time.AfterFunc(safe-time.Since(asked), func() {

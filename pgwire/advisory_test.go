@@ -13,7 +13,7 @@ import (
 
 // fakeLeaseStore gives one answer to all renewals.
 type fakeLeaseStore struct {
-	leaseStore
+	Databases
 	answer   error
 	renewals atomic.Int64
 	released bool

@@ -1,15 +1,11 @@
 package pgwire
 
 import (
-	"net"
 	"reflect"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
-
-	"trivet/storage"
-	"trivet/storage/storagetest"
 )
 
 func TestCompositesAndBitsInBinary(t *testing.T) {
@@ -49,32 +45,4 @@ func TestCompositesAndBitsInBinary(t *testing.T) {
 	if got := size(text, formatText) + " " + size("\x00\x00\x00\x05\x00", formatBinary); got != "small 22P03" {
 		t.Errorf("parameters with a declared type gave %s, want small 22P03", got)
 	}
-}
-
-func TestNewTypesWaitForAllNodes(t *testing.T) {
-	t.Parallel()
-	store := storagetest.NewFixture(t)
-	must(store.CreateDatabaseIn(t.Context(), "postgresql", "shop", store.AddAccount("ann@example.org").Address, 0))
-	store.SetLevel(11)
-	listener := must(net.Listen("tcp", "127.0.0.1:0"))
-	server := New(Config{Databases: store.Store, Trusted: true})
-	go server.Serve(listener)
-	defer server.Shutdown(t.Context())
-
-	c := must(pgx.Connect(t.Context(), "postgres://ann@"+listener.Addr().String()+"/shop?sslmode=disable"))
-	defer c.Close(t.Context())
-
-	expectValues(t, c, [][2]string{
-		{"CREATE TABLE p (n int) PARTITION BY LIST (n)", "0A000"},
-		{"CREATE AGGREGATE a(int) (SFUNC = int4pl, STYPE = int)", "0A000"},
-		{"CREATE TABLE d (n int UNIQUE DEFERRABLE); INSERT INTO d VALUES (1), (2); UPDATE d SET n = 3 - n", "23505"},
-		{"CREATE TYPE pair AS (n int)", "0A000"},
-		{"CREATE TABLE t (b bit(2))", "0A000"},
-		{"CREATE TABLE t AS SELECT 'a=>1'::hstore", "0A000"},
-		{"CREATE TABLE t AS SELECT hstore 'a=>1'", "0A000"},
-		{"CREATE TABLE t AS SELECT ARRAY[B'1']", "0A000"},
-	})
-
-	store.SetLevel(storage.Level)
-	expectValues(t, c, [][2]string{{"CREATE TYPE pair AS (n int); CREATE TABLE t (b bit(2))", ""}})
 }

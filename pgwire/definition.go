@@ -400,8 +400,5 @@ func (m *migration) Define(sql string) (err error) {
 	return ddl.Run(m, pgsql.Must(pgsql.Must(m.Schema()).Parse(sql)), m.dialect())
 }
 
-// HasLevel implements [pgddl.Session].
-func (m *migration) HasLevel(level int) bool { return m.session.server.hasLevel(level) }
-
 // Vacuum implements [pgddl.Session].
 func (m *migration) Vacuum() error { return m.do("VACUUM") }

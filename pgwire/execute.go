@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/pgsql/pgddl"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/internal/pgsql/unchecked"
 	"trivet/pgsql"
@@ -140,13 +139,8 @@ func (e *executor) attempt(stmt *statement, args []storage.SQLValue, out *result
 		return "", err
 	}
 
-	if stmt.dialect == pgsql.SQLite && e.schema.IsPostgreSQL() {
-		if err := pgddl.CheckImported(e.schema, stmt.Text, args, e.session.server.hasLevel); err != nil {
-			return "", err
-		}
-		if stmt.Text == unchecked.ResumeSQL {
-			return "SELECT 0", e.resumeConstraints()
-		}
+	if stmt.dialect == pgsql.SQLite && e.schema.IsPostgreSQL() && stmt.Text == unchecked.ResumeSQL {
+		return "SELECT 0", e.resumeConstraints()
 	}
 
 	if stmt.Warning != "" && stmt.Warning != *warned {
@@ -206,7 +200,7 @@ func (e *executor) request(stmt *statement, args []storage.SQLValue) storage.SQL
 		in.Lock = true
 		in.Patience = e.session.lockTimeout(false)
 	case stmt.tree == nil:
-	case stmt.tree.NoWait && e.locksAtAllLevels(): // it still waits for its tables
+	case stmt.tree.NoWait && e.session.databaseIsPostgreSQL(): // it still waits for its tables
 		in.Lock = true
 		in.Locking = sqlfunc.NoWait
 	case stmt.tree.Locks:

@@ -22,15 +22,15 @@ import (
 // sessionName returns a new [sqlfunc.Context.Session].
 func sessionName(pid uint32) string { return fmt.Sprintf("%d %x", pid, rand.Uint64()) }
 
-// processOf returns the process ID in a session's name. A lease of an older release has none.
+// processOf returns the process ID in a session's name.
 func processOf(session string) (pid int64) {
 	_, _ = fmt.Sscan(session, &pid)
 	return pid
 }
 
-// queryLocks runs a query. It finds nothing while the leader may be of an older release.
+// queryLocks runs a query. The mail database has no locks.
 func (e *executor) queryLocks(ctx context.Context, q sqlfunc.LockQuery) (locks []sqlfunc.Lock, err error) {
-	if !e.session.server.hasLevel(sqlfunc.AdvisoryLevel) || e.session.database == storage.MailDatabase {
+	if e.session.database == storage.MailDatabase {
 		return nil, nil
 	}
 

@@ -12,12 +12,8 @@ import (
 	"trivet/storage/database"
 )
 
-const (
-	// lookaheadLevel is the feature level from which the leader executes [database.Statement.Following].
-	lookaheadLevel = 16
-	// maxFollowing limits the statements that travel with another.
-	maxFollowing = 128
-)
+// maxFollowing limits the statements that travel with another.
+const maxFollowing = 128
 
 // lookahead holds the statements that have arrived behind the running one, so that a follower can send
 // them to the leader in one request.
@@ -49,7 +45,7 @@ func (e *executor) startLookahead(stmt *statement) bool {
 		return false
 	case storage.Consistency(s.settings["trivet.consistency"]) == storage.ConsistencyLinearizable:
 		return false
-	case !s.server.hasLevel(lookaheadLevel), !s.databaseIsPostgreSQL(), s.sql.Status() != database.TxOpen:
+	case !s.databaseIsPostgreSQL(), s.sql.Status() != database.TxOpen:
 		return false
 	}
 

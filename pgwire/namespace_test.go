@@ -3,12 +3,10 @@ package pgwire
 import (
 	"errors"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"trivet/internal/pgsql/namespace"
 	"trivet/storage"
 )
 
@@ -70,32 +68,17 @@ func TestViolationNamesItsSchema(t *testing.T) {
 	}
 }
 
-// storeAtLevel is a store that reports another feature level.
-type storeAtLevel struct {
-	*storage.Store
-	level atomic.Int64
-}
-
-func (u *storeAtLevel) Level() int { return int(u.level.Load()) }
-
 // Earlier releases keep all objects in one schema, which need not be public.
 func TestSchemaOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	f := newFixtureIn(t, "postgresql")
-	store := &storeAtLevel{Store: f.store}
-	f.server.levels = store
 	c := f.open("")
-	store.level.Store(namespace.Level - 1)
 
 	expectValues(t, c, [][2]string{
-		{"CREATE SCHEMA wiki; CREATE TABLE wiki.page (id serial); CREATE VIEW wiki.pages AS SELECT * FROM page", ""},
-		{"CREATE SCHEMA other", "0A000"},
-		{"CREATE TABLE page (id int)", "0A000"},
-		{"ALTER TABLE page SET SCHEMA public", "0A000"},
-	})
-
-	store.level.Store(namespace.Level)
-	expectValues(t, c, [][2]string{
+		{"SET trivet.untranslated = on", ""},
+		{"CREATE VIEW trivet_namespace AS VALUES ('wiki'), ('public'), ('wiki')", ""}, // their CREATE SCHEMA wiki
+		{"SET trivet.untranslated = off", ""},
+		{"CREATE TABLE wiki.page (id serial); CREATE VIEW wiki.pages AS SELECT * FROM page", ""},
 		{"INSERT INTO page DEFAULT VALUES RETURNING id", "1"},
 		{"CREATE TABLE page AS SELECT 7 AS id; CREATE SCHEMA other; SELECT id FROM page", "7"},
 		{"SELECT id FROM wiki.pages", "1"},

@@ -132,7 +132,7 @@ func (t *translation) callColumns() (columns []storage.SQLColumn) {
 func (p *procedure) Env() (bind.Env, error) {
 	current, err := p.e.Schema()
 	return bind.Env{Schema: current, Dialect: pgsql.PostgreSQL, Zone: p.e.Zone(), Constants: p.e.session.constants,
-		System: p.e.catalog, EarlierLeader: !p.e.session.server.hasLevel(sqlfunc.UnpackLevel)}, err
+		System: p.e.catalog}, err
 }
 
 // rowSink is a sink that calls a function.

@@ -47,6 +47,12 @@ type Databases interface {
 	OpenSQL(ctx context.Context, user storage.SQLUser, name string, consistency storage.Consistency) (storage.SQLSession, error)
 	Databases(ctx context.Context, dropped bool) ([]storage.Database, error)
 	Accounts(ctx context.Context) ([]storage.Account, error)
+
+	// The named leases, which also guard certificate orders.
+	LockCertificates(ctx context.Context, name, holder string, life time.Duration) (
+		storage.CertificateLock, error)
+	ExtendCertificateLock(ctx context.Context, l storage.CertificateLock, life time.Duration) error
+	UnlockCertificates(ctx context.Context, l storage.CertificateLock) error
 }
 
 // Config configures a [Server].
@@ -80,10 +86,6 @@ type Server struct {
 	stop      context.CancelFunc
 	heldBytes sync.Map // for each account's ID, an *atomic.Int64 with the bytes of unfetched rows
 	lastSweep sync.Map // when each database was last searched for abandoned temporary objects
-
-	// The optional parts of cfg.Databases, each nil if it lacks the methods.
-	leases leaseStore
-	levels leveledStore
 
 	notifications notifications
 	partsFrom     int64 // bytes from which a table may be changed in parts; only tests change it
@@ -119,8 +121,6 @@ func New(cfg Config) *Server {
 
 	srv := &Server{cfg: cfg, started: time.Now(), sessions: map[uint32]*session{},
 		users: map[string]int{}, partsFrom: storage.DefaultSQLLimits().EffectBytes}
-	srv.leases, _ = cfg.Databases.(leaseStore)
-	srv.levels, _ = cfg.Databases.(leveledStore)
 	srv.notifications.listeners = map[string]map[*session]bool{}
 	srv.notifications.pruning = map[string]bool{}
 	srv.lastPID = mathrand.Uint32N(1 << 30) // a listener knows its own notifications by their process ID

@@ -15,18 +15,9 @@ import (
 // serializable.
 const repeatableRead = "trivet.repeatable_read"
 
-// leveledStore is a store that has a feature level.
-type leveledStore interface{ Level() int }
-
-var _ leveledStore = (*storage.Store)(nil)
-
-func (srv *Server) hasLevel(level int) bool {
-	return srv.levels != nil && srv.levels.Level() >= level
-}
-
 // declaresSnapshots reports whether REPEATABLE READ is snapshot isolation in the database.
 func (e *executor) declaresSnapshots() (bool, error) {
-	if !e.session.databaseIsPostgreSQL() || !e.session.server.hasLevel(dialect.SnapshotLevel) {
+	if !e.session.databaseIsPostgreSQL() {
 		return false, nil
 	}
 	rows, err := e.session.sql.Inspect(e.ctx, storage.SQLStatement{SQL: "PRAGMA application_id", Arrival: e.session.arrival.Load()})
@@ -46,7 +37,7 @@ func (e *executor) snapshotIsolated() bool {
 		if e.session.isolation() == "repeatable read" {
 			e.tx.snapshot, _ = e.declaresSnapshots() // after an error, the stronger level serves
 		}
-		e.tx.validated = !e.tx.snapshot && e.locksAtAllLevels()
+		e.tx.validated = !e.tx.snapshot && e.session.databaseIsPostgreSQL()
 	}
 	e.tx.chosen = true
 	return e.tx.snapshot || e.tx.validated
@@ -78,8 +69,6 @@ func (e *executor) alterIsolation(tokens []syntax.Token) error {
 		return pgsql.Unsupported("ALTER DATABASE of another database", "connect to that one")
 	case !e.session.databaseIsPostgreSQL():
 		return pgsql.Unsupported("snapshot isolation in this dialect", "see 'trivet database convert'")
-	case !e.session.server.hasLevel(dialect.SnapshotLevel):
-		return pgsql.Unsupported("snapshot isolation beside an older release", "upgrade all nodes")
 	}
 
 	if err := e.session.checkWritable(); err != nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/builtin"
@@ -244,7 +243,7 @@ func (e *executor) read(stmt *statement) (t *translation, err error) {
 	}
 
 	env := bind.Env{Schema: t.schema, Dialect: t.dialect, Zone: t.zone, Constants: e.session.constants,
-		System: e.catalog, Mail: e.mailViews(), EarlierLeader: !e.session.server.hasLevel(sqlfunc.UnpackLevel)}
+		System: e.catalog, Mail: e.mailViews()}
 	plan, err := bind.Statement(t.tree, env, stmt.declaredParams)
 	if err != nil {
 		return nil, err

@@ -36,8 +36,8 @@ const cleanupTime = 30 * time.Second
 
 // leasePrefix takes the lease on a prefix. release is nil if another session has it.
 func (e *executor) leasePrefix(prefix string) (release func(), err error) {
-	store := e.session.server.leases
-	if store == nil || e.session.database == storage.MailDatabase {
+	store := e.session.server.cfg.Databases
+	if e.session.database == storage.MailDatabase {
 		return nil, pgsql.Unsupported("a temporary table in this database", "use another")
 	}
 

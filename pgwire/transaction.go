@@ -44,7 +44,7 @@ func (e *executor) inTransaction(in storage.SQLStatement) storage.SQLStatement {
 	e.markTrial(&in)
 	c.Autocommit = !e.tx.started
 	in.Snapshot = e.snapshotIsolated() && takesSnapshot(in)
-	in.Serializable = e.tx.validated || c.Autocommit && !e.readCommitted() && e.locksAtAllLevels()
+	in.Serializable = e.tx.validated || c.Autocommit && !e.readCommitted() && e.session.databaseIsPostgreSQL()
 	in.Context = c
 	in.Arrival = e.session.arrival.Load()
 
@@ -87,11 +87,6 @@ func (e *executor) readCommitted() bool {
 
 // locksRows reports whether the transaction waits for the rows of others.
 func (e *executor) locksRows() bool { return e.readCommitted() || e.snapshotIsolated() }
-
-// locksAtAllLevels reports whether the leader's lock manager serves all isolation levels of the database.
-func (e *executor) locksAtAllLevels() bool {
-	return e.session.databaseIsPostgreSQL() && e.session.server.hasLevel(sqlfunc.LockingLevel)
-}
 
 // checkIsolation refuses a bad value of an isolation setting in a postgresql database.
 func (e *executor) checkIsolation(name, level string) error {
@@ -210,13 +205,13 @@ func (e *executor) lockTables(tokens []syntax.Token) error {
 // isWeak reports whether a mode of LOCK lets others write.
 func isWeak(mode string) bool { return writeset.TableMode(mode) < writeset.ShareTable }
 
-// lockCall returns the further column of [lockStatement] that locks a table, if any. An older leader knows
-// only the exclusive mode, and a transaction that cannot write needs none that lets others write.
+// lockCall returns the further column of [lockStatement] that locks a table, if any. Only the dialect postgresql
+// has other modes than the exclusive one, and a transaction that cannot write needs none that lets others write.
 func (e *executor) lockCall(table, mode string) string {
 	switch {
-	case isWeak(mode) && (!e.locksAtAllLevels() || e.session.checkWritable() != nil):
+	case isWeak(mode) && (!e.session.databaseIsPostgreSQL() || e.session.checkWritable() != nil):
 		return ""
-	case e.locksAtAllLevels():
+	case e.session.databaseIsPostgreSQL():
 		return ", pg_lock_table(" + syntax.QuoteText(table) + ", " + syntax.QuoteText(mode) + ")"
 	}
 	return ", pg_lock_table(" + syntax.QuoteText(table) + ")"

@@ -77,19 +77,15 @@ func (p *Part) outbox(ctx context.Context, in outbox) (_ sqlmail.Status, err err
 
 func (p *Part) inbox(ctx context.Context, in inbox) (sqlmail.Status, error) {
 	now, err := p.statusAfter(ctx, in.Name, nil)
-	switch i := slices.Index(now.Inboxes, in.Address); {
+	switch {
 	case err != nil:
 		return now, err
-	case in.Remove && i < 0 && !slices.Contains(now.Suspended, in.Address):
+	case in.Remove && !slices.Contains(now.Inboxes, in.Address) && !slices.Contains(now.Suspended, in.Address):
 		return now, control.Invalid("remove "+in.Address, "the database %s does not receive this address's mail; see 'trivet database mail %[1]s'", in.Name)
-	case in.Remove && p.replica.Store.SQLMail.CanWithdraw():
+	case in.Remove:
 		return p.statusAfter(ctx, in.Name, p.withdrawInbox(ctx, in))
-	case !in.Remove:
-		return p.statusAfter(ctx, in.Name, p.addInbox(ctx, in))
 	}
-
-	now.Inboxes = slices.DeleteFunc(now.Inboxes, func(address string) bool { return address == in.Address })
-	return p.statusAfter(ctx, in.Name, p.Service.Connect(ctx, sqlmail.Operator, in.Name, sqlmail.Receive, now.Inboxes))
+	return p.statusAfter(ctx, in.Name, p.addInbox(ctx, in))
 }
 
 func (p *Part) addInbox(ctx context.Context, in inbox) error {

@@ -13,6 +13,7 @@ import (
 	"trivet/pgwire"
 	"trivet/storage"
 	"trivet/storage/database"
+	"trivet/storage/engine"
 )
 
 // DatabaseConversion is the request of [ConvertDatabase].
@@ -73,7 +74,10 @@ func (d *Directory) checkConversion(op string, db storage.Database, to string) e
 			Err: fmt.Errorf("it has %s, and one transaction may write %s", config.Size(db.Bytes).Rounded(),
 				config.Size(most).Rounded())}
 	}
-	return d.Store.CheckDialect(op, to)
+	if err := dialect.Check(to); err != nil {
+		return engine.Fail(op, engine.KindInvalid, err.Error())
+	}
+	return nil
 }
 
 const largeConversion = "raise the setting sql-effect-size, or load its pg_dump into a new database"

@@ -3,11 +3,11 @@ package upgrade
 import (
 	"context"
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
 
-	"trivet/internal/pgsql/correction"
 	"trivet/pgsql"
 	"trivet/pgwire"
 	"trivet/storage"
@@ -89,14 +89,8 @@ func TestTrialNamesWhatWouldFail(t *testing.T) {
 	}
 }
 
-// earlierDefinitions keep wrong results below the level of corrections. The views are as 0.3.0 has stored them.
-var earlierDefinitions = []string{
-	`CREATE DOMAIN recent AS date CHECK (VALUE::text >= '2025')`,
-	`CREATE TABLE t (owner text CHECK (owner !~ '\mber'), day date CHECK (day > '2000-01-01'),
-		late bool GENERATED ALWAYS AS (day::text >= '2025') STORED, seen recent)`,
-	`CREATE INDEX ON t (lower(owner))`,
-	"CREATE UNIQUE INDEX ON t (owner) WHERE day::text\n>= '2025'",
-	`INSERT INTO t VALUES ('boss', '2024-12-31')`,
+// earlierViews are as 0.3.0 has stored them.
+var earlierViews = []string{
 	`SET trivet.untranslated = on`,
 	`CREATE VIEW mine /*pg:{"Source":"SELECT day FROM t WHERE owner = current_user"}*/ (day) AS SELECT day FROM t WHERE owner = 'boss'`,
 	`CREATE VIEW new /*pg:{"Source":"SELECT day FROM t WHERE day::text >= '2025'"}*/ (day) AS SELECT day FROM t WHERE day >= '2025'`,
@@ -105,7 +99,6 @@ var earlierDefinitions = []string{
 
 func TestTrialPrintsTheStatementsThatRenewDefinitions(t *testing.T) {
 	f, ctx := storagetest.NewFixture(t), t.Context()
-	f.SetLevel(correction.Level - 1)
 	translator := pgwire.New(pgwire.Config{Databases: f.Store})
 	defer translator.Shutdown(context.Background())
 	f.SetSQLTranslator(translator.Translate)
@@ -126,8 +119,10 @@ func TestTrialPrintsTheStatementsThatRenewDefinitions(t *testing.T) {
 	}
 	const counts = "SELECT (SELECT count(*) FROM new), (SELECT count(*) FROM mine), count(*) FROM t WHERE late"
 
-	run(strings.Join(earlierDefinitions, "; "))
-	f.SetLevel(correction.Level)
+	stored := string(pgsql.Must(os.ReadFile("testdata/earlier_definitions.sql"))) // they keep wrong results
+	run("SET trivet.untranslated = on; " + strings.ReplaceAll(strings.TrimSuffix(stored, ";\n"), ";\n", "; "))
+	run(strings.Join(earlierViews, "; "))
+	run("INSERT INTO t VALUES ('boss', '2024-12-31')")
 	if got := run("ALTER TABLE t ADD more int; " + counts); got != "[[0 1 1]]" {
 		t.Errorf("after the upgrade: got %s, want only the first count corrected to 0", got)
 	}

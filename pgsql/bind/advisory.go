@@ -10,7 +10,7 @@ import (
 )
 
 // inCatalogAndDatabase reports whether both the catalogue and the database have a function. The catalogue comes
-// first, because it needs neither the right to write nor a leader of this release.
+// first, because it does not need the right to write.
 func inCatalogAndDatabase(function string) bool {
 	return routine.LockFunctions.Has(function) || strings.EqualFold(function, "txid_current")
 }

@@ -27,8 +27,6 @@ type Env struct {
 	// Variable, if set, returns the number and the type of the parameter that a name in a function
 	// stands for, or 0. isColumn says whether a column has that name too.
 	Variable func(n *syntax.Name, isColumn bool) (number int, t types.Type)
-	// EarlierLeader is set while a leader below [sqlfunc.UnpackLevel] may get the translation.
-	EarlierLeader bool
 
 	// onlyLastingEffects lets functions that at most send a notice run any number of times.
 	onlyLastingEffects bool

@@ -290,7 +290,7 @@ func (b *binder) meansRoutine(c invocation) bool {
 		b.definition.differs = true
 		return false
 	}
-	return err != nil || isQualified || builtIn.Level > 0 || o.cost < toPreferred && !b.isHidden(c, o.Routine)
+	return err != nil || isQualified || builtIn.Late || o.cost < toPreferred && !b.isHidden(c, o.Routine)
 }
 
 // isHidden applies [routine.Routine.IsHidden] to a call, unless that is in a stored source or repeats one.

@@ -62,9 +62,6 @@ func (b *binder) mustStream(c *change) bool {
 	if c.Verb == "INSERT" {
 		return c.insertsMany && b.readByVolatile(c, func(use *routineUse) bool { return use.token < c.Rows.To })
 	}
-	if b.EarlierLeader && slices.ContainsFunc(c.Set, pgrewrite.SharesSubquery) {
-		return false
-	}
 	if b.triggersRepeatSubquery(c) {
 		return true
 	}
@@ -122,7 +119,6 @@ func (b *binder) mustReturnApart(c *change) bool {
 		return false
 	}
 
-	// A restoration would often do for the table itself, but a leader of an earlier release ignores that.
 	namesTable := func(s scan) bool { return b.rootOf(s.table).Name == c.table.Name }
 	return slices.ContainsFunc(scans, namesTable) || len(b.writtenBeyond(c).Intersect(b.readIn(scans))) > 0
 }

@@ -3,8 +3,7 @@
 // their names, so a client may call them with any arguments. Each function therefore limits its own
 // work, and [Memory] predicts how much memory it needs.
 //
-// Defaults with now() or a random UUID need none of these functions. Below feature level 7, statements
-// that need one are not forwarded to the leader.
+// Defaults with now() or a random UUID need none of these functions.
 //
 // A new function belongs in internal/pgsql/pgfunc, whose comment has the steps.
 package builtin

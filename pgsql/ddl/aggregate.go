@@ -17,9 +17,6 @@ var tuningOptions = syntax.NewKeywords(`sspace finalfunc_modify combinefunc seri
 	minvfunc mstype msspace mfinalfunc mfinalfunc_modify minitcond sortop`)
 
 func (c routineChange) createAggregate() {
-	if !c.session().HasLevel(routine.AggregateLevel) {
-		refuse("an aggregate while a node runs an earlier release", "upgrade all nodes")
-	}
 	r := &routine.Routine{Language: "sql", Inline: true, Volatility: "STABLE", Aggregate: &routine.Aggregate{}}
 	r.Name = pgddl.Place(c.session(), routine.Permanent(c.ObjectName()))
 	if !c.Peek(2).Is("=") { // the old syntax has the option BASETYPE instead

@@ -12,20 +12,6 @@ import (
 // A statement on the writer takes an advisory lock as a claim, and then looks for a lease. A session
 // takes a lease, and then asks for claims. So of two that want one lock, at least one sees the other.
 
-// leasingHost is a [Host] that knows the leases.
-type leasingHost interface {
-	// Leases returns the session that holds each advisory lock by a lease: for one key, or for all if
-	// that is empty. It fails while some nodes take leases without asking for claims.
-	Leases(key string) (map[string]string, error)
-}
-
-func (d *Database) leases(key string) (map[string]string, error) {
-	if d.leasing == nil {
-		return nil, nil
-	}
-	return d.leasing.Leases(key)
-}
-
 // leaseConflict is the error of a statement that needs an advisory lock on which another session has
 // a lease.
 type leaseConflict struct{ key, session string }
@@ -89,7 +75,7 @@ func (c *conn) lockAdvisory(key, session string) error {
 	c.writer.usesAdvisoryLocks.Store(true)
 	c.set.SetSession(session)
 	return c.set.LockAdvisory(key, func() error {
-		leases, err := c.writer.d.leases(key)
+		leases, err := c.writer.d.host.Leases(key)
 		if holder, held := leases[key]; held && holder != session {
 			return leaseConflict{key, session}
 		}
@@ -99,7 +85,7 @@ func (c *conn) lockAdvisory(key, session string) error {
 
 // pollLease records that the transaction waits for a lease, and returns the statement's error.
 func (t *sharedTx) pollLease(c leaseConflict) error {
-	leases, err := t.wr.d.leases("")
+	leases, err := t.wr.d.host.Leases("")
 	if err != nil {
 		return err
 	}
@@ -145,7 +131,7 @@ func (s *Session) queryLocks(ctx context.Context, in Statement) ([][]Value, erro
 // answerLocks answers a query from the session of the transaction beside, if that is not 0.
 // It also records whether that session waits for the key, and fails if that is a deadlock.
 func (wr *writer) answerLocks(ctx context.Context, q sqlfunc.LockQuery, beside uint64, sink Sink) error {
-	leases, err := wr.d.leases("")
+	leases, err := wr.d.host.Leases("")
 	if err != nil {
 		return err
 	}

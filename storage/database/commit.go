@@ -15,17 +15,15 @@ type Job struct {
 	// Answers, if set, are the digests of the statements' earlier results. The job fails if a
 	// result differs, and returns no rows.
 	Answers []uint64 `cbor:"4,keyasint,omitempty"`
-	// Background marks a job from [Engine.Background] for the leader. Older releases ignore it.
+	// Background marks a job from [Engine.Background] for the leader.
 	Background bool `cbor:"5,keyasint,omitempty"`
 	// Step is set if the job is a part of a transaction on the leader.
 	Step *step `cbor:"6,keyasint,omitempty"`
-	// ID is set when the job is forwarded, so that it can be cancelled. Older releases ignore it.
+	// ID is set when the job is forwarded, so that it can be cancelled.
 	ID uint64 `cbor:"7,keyasint,omitempty"`
-	// Reports extends Answers by the digests of notices and changed settings. Older releases neither send
-	// nor check it.
+	// Reports extends Answers by the digests of notices and changed settings.
 	Reports []uint64 `cbor:"8,keyasint,omitempty"`
-	// Term is set when the job is forwarded: only the leader of that term may execute it. Older releases
-	// ignore it.
+	// Term is set when the job is forwarded: only the leader of that term may execute it.
 	Term uint64 `cbor:"9,keyasint,omitempty"`
 }
 

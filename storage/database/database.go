@@ -9,6 +9,7 @@ import (
 
 	"trivet/internal/base/barrier"
 	"trivet/internal/base/concurrent"
+	"trivet/internal/storage/pages"
 	"trivet/internal/storage/spill"
 
 	"trivet/internal/storage/sqlhook"
@@ -23,6 +24,11 @@ type Host interface {
 	// changes holds the compressed row changes for the feed, or nil. frees is true if the effect
 	// reduces the pages in use, so that a full disk need not refuse it.
 	Propose(ctx context.Context, base uint64, effect, changes []byte, frees bool) error
+	// Upload begins an effect that is replicated in parts, and checks that the nodes have room for some
+	// bytes of pages. The other arguments are those of Propose.
+	Upload(base uint64, bytes int64, frees bool) pages.Upload
+	// Forwards reports whether RunElsewhere would ask another node, so that a request is worth preparing.
+	Forwards() bool
 	// RunElsewhere executes jobs on the leader, and returns once their changes are applied on this
 	// node. If asked is false, the caller must execute them locally.
 	RunElsewhere(ctx context.Context, jobs []Job) (answers []Answer, asked bool, err error)
@@ -33,6 +39,11 @@ type Host interface {
 	QuotaPages() int64
 	// Feed reports whether the change feed is enabled.
 	Feed() bool
+	// Leases returns the session that holds each advisory lock by a lease: for one key, or for all if
+	// that is empty.
+	Leases(key string) (map[string]string, error)
+	// Guards returns the database's guarded tables.
+	Guards() ([]sqlhook.Guard, error)
 }
 
 // Engine holds the limits that all databases of a node share. Set its exported fields before the first
@@ -42,7 +53,6 @@ type Engine struct {
 	Budget *Budget
 	Mail   MailViews // optional
 
-	// These two are for Trivet's own packages, and may change.
 	Disk       *spill.Disk
 	Checkpoint func() // asks for a checkpoint of all files, without waiting for it
 
@@ -86,12 +96,6 @@ type Database struct {
 	path   string
 	host   Host
 
-	// The optional parts of host, each nil if it lacks the methods. [Host] is released and cannot grow.
-	leasing    leasingHost
-	guarding   guardingHost
-	forwarding forwarder
-	uploading  uploader
-
 	tables []Table  // set instead of a file; see [Engine.Views]
 	views  []string // CREATE VIEW statements on those tables
 
@@ -128,11 +132,6 @@ func (e *Engine) Database(path string, host Host) *Database {
 	d.writer.d = d
 	d.writer.open = map[uint64]*sharedTx{}
 	d.writer.counters.all = map[int64]*counter{}
-
-	d.leasing, _ = host.(leasingHost)
-	d.guarding, _ = host.(guardingHost)
-	d.forwarding, _ = host.(forwarder)
-	d.uploading, _ = host.(uploader)
 	return d
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"trivet/internal/storage/pages"
+	"trivet/internal/storage/sqlhook"
 )
 
 // replica is a log of one database, and the files it is applied to.
@@ -43,6 +44,48 @@ func (r *replica) Propose(_ context.Context, base uint64, effect, changes []byte
 	}
 	return nil
 }
+
+// replicaUpload keeps the parts of an effect in memory.
+type replicaUpload struct {
+	log   *replica
+	base  uint64
+	parts []*Effect
+}
+
+func (r *replica) Upload(base uint64, _ int64, _ bool) pages.Upload {
+	return &replicaUpload{log: r, base: base}
+}
+
+func (u *replicaUpload) Send(_ context.Context, part *Effect) error {
+	u.parts = append(u.parts, part)
+	return nil
+}
+
+func (u *replicaUpload) Commit(_ context.Context, rest *Effect, _ []byte) error {
+	r := u.log
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.index++
+	parts := pages.Parts{Key: fmt.Sprint(r.index), Count: len(u.parts), Load: func(n int) (*Effect, error) { return u.parts[n], nil }}
+	for _, f := range r.files {
+		if err := f.ApplyParts(r.index, u.base, parts, rest); err != nil {
+			return err
+		}
+		if err := f.Commit(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (u *replicaUpload) Close(context.Context) { u.parts = nil }
+
+func (r *replica) Forwards() bool { return true }
+
+func (r *replica) Leases(string) (map[string]string, error) { return nil, nil }
+
+func (r *replica) Guards() ([]sqlhook.Guard, error) { return nil, nil }
 
 func (r *replica) QuotaPages() int64 { return r.quota }
 

@@ -11,8 +11,7 @@ import (
 )
 
 // RestrictDrops is a statement after which its transaction enforces foreign keys, and fails at a
-// DROP TABLE that deletes or changes rows of other tables. It is a pragma, not a field of [Job],
-// because an older leader refuses pragmas that it does not know, but ignores such fields.
+// DROP TABLE that deletes or changes rows of other tables.
 const RestrictDrops = "PRAGMA " + restrictPragma
 
 const restrictPragma = "restrict_drop_table"

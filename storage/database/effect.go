@@ -41,31 +41,6 @@ func (e *Engine) SetSpool(dir string, short func() bool) {
 	e.space.Short = short
 }
 
-// uploader is a [Host] that can replicate effects in parts.
-type uploader interface {
-	// Uploads reports whether all nodes support that.
-	Uploads() bool
-	// Upload begins an effect, and checks that the nodes have room for some bytes of pages. The other
-	// arguments are those of [Host.Propose].
-	Upload(base uint64, bytes int64, frees bool) pages.Upload
-}
-
-// uploader returns the host if it takes effects in parts now, and otherwise nil.
-func (d *Database) uploader() uploader {
-	if d.uploading != nil && d.uploading.Uploads() {
-		return d.uploading
-	}
-	return nil
-}
-
-// effectLimit returns how many bytes a transaction may change, and how to get a higher limit.
-func (d *Database) effectLimit() (bytes int64, remedy string) {
-	if d.engine.configured.EffectBytes == 0 && d.uploader() == nil {
-		return DefaultEffectBytes, "upgrade all nodes"
-	}
-	return d.engine.Limits.EffectBytes, "raise the setting sql-effect-size"
-}
-
 // openOverlay opens a connection whose main database is o.
 func openOverlay(o *pages.Overlay) (*conn, error) {
 	c, err := openConn(o.Register(), lib.SQLITE_OPEN_READWRITE, pages.FS)
@@ -97,7 +72,7 @@ func (d *Database) replicate(
 		}
 		return d.host.Propose(ctx, base, encoded, changes, frees)
 	}
-	if u := d.uploader(); u != nil && o.Large() {
+	if o.Large() {
 		d.wal.uploads.Add(1)
 		defer d.wal.uploads.Add(-1)
 
@@ -105,7 +80,7 @@ func (d *Database) replicate(
 		if shrinks { // see compact.go
 			unchecked = 0
 		}
-		upload := u.Upload(base, unchecked, frees)
+		upload := d.host.Upload(base, unchecked, frees)
 		defer upload.Close(ctx)
 
 		send = func(part *Effect) error {

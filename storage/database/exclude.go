@@ -9,8 +9,8 @@ import (
 	"trivet/pgsql/schema"
 )
 
-// This file lets a private transaction commit in a postgresql database. Clients have those only below
-// feature level 14, as beside a node of an older release, or through a [Session] without translation.
+// This file lets a private transaction commit in a postgresql database. Clients have those only
+// through a [Session] without translation.
 
 // locksRows reports whether the database has the dialect whose transactions lock rows.
 func (w *workspace) locksRows() (locks bool) {

@@ -11,13 +11,9 @@ import (
 type follower struct {
 	*replica
 	leader *Database
-	older  bool // the leader's release knows no [step.Following]
 }
 
 func (f follower) RunElsewhere(ctx context.Context, jobs []Job) ([]Answer, bool, error) {
-	if f.older {
-		jobs[0].Step.Following = nil
-	}
 	return f.leader.Here(ctx, jobs), true, nil
 }
 
@@ -25,21 +21,19 @@ func (f follower) RunElsewhere(ctx context.Context, jobs []Job) ([]Answer, bool,
 func TestFollowingStatements(t *testing.T) {
 	const second, third = "INSERT INTO t VALUES (2)", "INSERT INTO t VALUES (last_insert_rowid() + 1)"
 	for name, test := range map[string]struct {
-		older bool
 		ahead int
 		then  string
 		want  string
 	}{
-		"as announced":      {false, 2, second + ";" + third + ";COMMIT", "[[0] [1] [2] [3]]"},
-		"an older leader":   {true, 0, second + ";" + third + ";COMMIT", "[[0] [1] [2] [3]]"},
-		"an error between":  {false, 2, second + ";fail;ROLLBACK TO a;" + second + ";COMMIT", "[[0] [2]]"},
-		"an early COMMIT":   {false, 2, second + ";COMMIT", "[]"},
-		"another statement": {false, 2, third + ";" + third + ";COMMIT", "[]"},
+		"as announced":      {2, second + ";" + third + ";COMMIT", "[[0] [1] [2] [3]]"},
+		"an error between":  {2, second + ";fail;ROLLBACK TO a;" + second + ";COMMIT", "[[0] [2]]"},
+		"an early COMMIT":   {2, second + ";COMMIT", "[]"},
+		"another statement": {2, third + ";" + third + ";COMMIT", "[]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, Limits{})
 			f.must(f.session(), "CREATE TABLE t (i INTEGER PRIMARY KEY)")
-			d := NewEngine(Limits{}, nil).Database(f.log.files[1].Path(), follower{f.log, f.Database, test.older})
+			d := NewEngine(Limits{}, nil).Database(f.log.files[1].Path(), follower{f.log, f.Database})
 			defer d.Close()
 			s := d.NewSession(func(context.Context) (Privilege, error) { return PrivilegeWrite, nil })
 			defer s.Close()

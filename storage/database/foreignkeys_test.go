@@ -1,7 +1,6 @@
 package database
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -142,28 +141,4 @@ func TestDropTableWarnsOfOtherTablesRows(t *testing.T) {
 			t.Errorf("%s: %q, %v, want %v", table, out.Warning, err, want)
 		}
 	}
-}
-
-// olderLeader refuses the pragmas of every job.
-type olderLeader struct{ *replica }
-
-func (olderLeader) RunElsewhere(_ context.Context, jobs []Job) ([]Answer, bool, error) {
-	answers := make([]Answer, len(jobs))
-	for i := range answers {
-		answers[i].Err = fail(StateDenied, "", "PRAGMA foreign_keys is not allowed here")
-	}
-	return answers, true, nil
-}
-
-func TestRebuildUnderAnOlderLeader(t *testing.T) {
-	f := newFixture(t, Limits{})
-	f.must(f.session(), club)
-	follower := &fixture{f.engine.Database(f.path, olderLeader{f.log}), t, f.log}
-	defer follower.Close()
-
-	script := statementsOf("PRAGMA foreign_keys=OFF;" + rebuildMember("1"))
-	if _, err := follower.session().Transaction(t.Context(), script); err != nil {
-		t.Fatal(err)
-	}
-	f.checkClub(f.session())
 }

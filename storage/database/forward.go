@@ -3,7 +3,6 @@ package database
 import (
 	"cmp"
 	"context"
-	"strings"
 	"sync"
 	"time"
 )
@@ -17,12 +16,6 @@ type Answer struct {
 	Result JobResult   `cbor:"1,keyasint"`
 	Err    *Error      `cbor:"2,keyasint,omitempty"`
 	Step   *stepResult `cbor:"3,keyasint,omitempty"`
-}
-
-// refusesPragma reports whether the job failed on a pragma, which this node may support although a
-// leader of an older release does not.
-func (a Answer) refusesPragma() bool {
-	return a.Err != nil && a.Err.State == StateDenied && strings.HasPrefix(a.Err.Message, "PRAGMA ")
 }
 
 // Limits of [Database.Hold].
@@ -75,17 +68,9 @@ func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 	return answers
 }
 
-// forwarder is a [Host] that can tell in advance whether it would ask another node.
-type forwarder interface{ Forwards() bool }
-
-// mayForward reports whether a request to the leader is worth preparing.
-func (d *Database) mayForward() bool {
-	return d.forwarding == nil || d.forwarding.Forwards()
-}
-
 // forward sends jobs to the leader, and returns those that must be executed locally.
 func (d *Database) forward(batch []*job) (here []*job) {
-	if !d.mayForward() {
+	if !d.host.Forwards() {
 		return batch
 	}
 
@@ -125,8 +110,6 @@ func (d *Database) forward(batch []*job) (here []*job) {
 		switch {
 		case err != nil:
 			j.finish(err)
-		case answers[i].refusesPragma():
-			here = append(here, j)
 		case answers[i].Err != nil && answers[i].Err.State == stateDeposed:
 			misdirected = append(misdirected, j)
 		case answers[i].Err != nil:

@@ -12,11 +12,6 @@ import (
 	"trivet/internal/storage/sqlhook"
 )
 
-// guardingHost is a [Host] whose database can have guarded tables.
-type guardingHost interface {
-	Guards() ([]sqlhook.Guard, error)
-}
-
 // guardState is a connection's state for guarded tables.
 type guardState struct {
 	tables  []sqlhook.Guard
@@ -33,10 +28,10 @@ type guardedShape struct {
 // loadGuards prepares the guards for a client's statement.
 // Before the transaction's first change of the schema, it records their shapes for [conn.checkShapes].
 func (w *workspace) loadGuards(kind StatementKind) (err error) {
-	if w.d.guarding == nil || kind.ReadOnly {
+	if kind.ReadOnly {
 		return nil
 	}
-	if w.guards.tables, err = w.d.guarding.Guards(); err != nil {
+	if w.guards.tables, err = w.d.host.Guards(); err != nil {
 		return err
 	}
 

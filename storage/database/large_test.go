@@ -205,6 +205,14 @@ func (h fullDisk) Propose(ctx context.Context, base uint64, effect, changes []by
 	return h.replica.Propose(ctx, base, effect, changes, frees)
 }
 
+func (h fullDisk) Upload(base uint64, bytes int64, frees bool) pages.Upload {
+	return refusedUpload{h.replica.Upload(base, bytes, frees)}
+}
+
+type refusedUpload struct{ pages.Upload }
+
+func (refusedUpload) Commit(context.Context, *Effect, []byte) error { return noSpace(nil) }
+
 func TestRefusedCommitEndsNoOtherTransaction(t *testing.T) {
 	const next = "pg_nextval('s', 1, 1, 1, 9999999, 0)"
 	const large = "INSERT INTO t VALUES (3, randomblob(200000))"

@@ -26,8 +26,8 @@ type Limits struct {
 }
 
 // The defaults. If a zero value selects them, they yield to large transactions: a write gets more time
-// in a larger database, DefaultTransactionTime counts from the last write, DefaultEffectBytes applies
-// only until all nodes take effects in parts, and DefaultRowsChanged only if EffectBytes is set.
+// in a larger database, DefaultTransactionTime counts from the last write, DefaultEffectBytes does not
+// apply, and DefaultRowsChanged applies only if EffectBytes is set.
 const (
 	DefaultReadTime        = time.Minute
 	DefaultWriteTime       = 10 * time.Second

@@ -37,15 +37,7 @@ func TestResultLimitHoldsOnTheWriter(t *testing.T) {
 	f.expect("54000", s, "BEGIN", "DELETE FROM t", numbers(30)+"SELECT zeroblob(100000) FROM n")
 }
 
-// level11Leader ignores the fields of a step that feature level 12 has added.
-type level11Leader struct{ *leader }
-
-func (l level11Leader) RunElsewhere(ctx context.Context, jobs []Job) ([]Answer, bool, error) {
-	jobs[0].Step.Longest = 0
-	return l.leader.RunElsewhere(ctx, jobs)
-}
-
-func TestOlderLeaderKeepsItsTimeLimit(t *testing.T) {
+func TestForwardedWriteMayExceedTheDefaultTime(t *testing.T) {
 	onCall(t, func() bool {
 		time.Sleep(2 * DefaultReadTime)
 		return true
@@ -57,7 +49,6 @@ func TestOlderLeaderKeepsItsTimeLimit(t *testing.T) {
 		host := &leader{replica: f.log, at: f.Database}
 		const slow = "UPDATE t SET n = pg_lastval()"
 		f.expect("[]", f.node(host)(), "BEGIN", slow, "COMMIT")
-		f.expect("57014", f.node(level11Leader{host})(), "BEGIN", slow)
 	})
 }
 

@@ -3,14 +3,11 @@ package database
 import (
 	"cmp"
 	"context"
-	"slices"
-	"strings"
 
 	lib "modernc.org/sqlite/lib"
 
 	"trivet/internal/storage/cptr"
 	"trivet/internal/storage/sqliteos"
-	"trivet/pgsql/builtin"
 )
 
 // This file supports clients that translate statements according to the schema.
@@ -139,11 +136,4 @@ func (w *workspace) setMode(in Statement, privilege Privilege) (undo func(), err
 	w.suspendKeys(true)
 	w.configure(lib.SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 1)
 	return func() { w.configure(lib.SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 0) }, nil
-}
-
-// Translated reports whether the job may need features of level 5 or later.
-func (j Job) Translated() bool {
-	return j.Step != nil || slices.ContainsFunc(j.Statements, func(in Statement) bool {
-		return in.Rebuild || strings.Contains(in.SQL, builtin.Prefix)
-	})
 }

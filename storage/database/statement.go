@@ -39,11 +39,11 @@ type Statement struct {
 	// serializable. It is for databases of the dialect postgresql only.
 	ReadCommitted bool `cbor:"7,keyasint,omitempty"`
 	// Snapshot, together with ReadCommitted, gives the transaction snapshot isolation from this statement
-	// on. It needs feature level 12.
+	// on.
 	Snapshot bool `cbor:"11,keyasint,omitempty"`
-	// Serializable makes a transaction with a Snapshot validate its reads. It needs feature level 14.
+	// Serializable makes a transaction with a Snapshot validate its reads.
 	Serializable bool `cbor:"14,keyasint,omitempty"`
-	// Locking refines how the statement locks. Older releases ignore it.
+	// Locking refines how the statement locks.
 	Locking sqlfunc.Locking `cbor:"15,keyasint,omitempty"`
 	// FinalInsertID, if set, receives the new [Outcome.LastInsertID] when a later statement of the transaction,
 	// such as COMMIT, executes this one again.
@@ -52,13 +52,13 @@ type Statement struct {
 	// transaction can then keep the generated values, whatever others commit first.
 	Appends bool `cbor:"-"`
 	// Trial, on BEGIN, starts a transaction that holds up nobody and cannot commit. Its ROLLBACK fails if COMMIT
-	// would have. It is for Trivet's own packages, and may change.
+	// would have.
 	Trial bool `cbor:"-"`
 	// Continues marks a further part of a client's statement, such as COPY. It need not see what others
 	// have committed since the first.
 	Continues bool `cbor:"10,keyasint,omitempty"`
 	// MaxChange, if positive, makes the statement fail as if it exceeded [Limits.EffectBytes] once it has
-	// changed that many bytes of pages. Older releases ignore it.
+	// changed that many bytes of pages.
 	MaxChange int64 `cbor:"13,keyasint,omitempty"`
 	// Context is the session's state for the functions that need it. It may be nil.
 	Context *sqlfunc.Context `cbor:"6,keyasint,omitempty"`
@@ -73,7 +73,7 @@ type Statement struct {
 	// Account is set by the session; see [Session.Account].
 	Account int64 `cbor:"30,keyasint,omitempty"`
 	// Arrival, unless it is 0, numbers the inputs of a session in ascending order. Statements that have
-	// arrived together share one call of [Session.Before]. It is for Trivet's own packages, and may change.
+	// arrived together share one call of [Session.Before].
 	Arrival uint64 `cbor:"-"`
 	// Following has the statements that the caller will run next in the same transaction, unless it calls
 	// [Session.Fail]. They may travel to the leader with this one; see [Outcome.Ahead]. It is for Trivet's own

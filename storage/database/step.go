@@ -16,12 +16,12 @@ type step struct {
 	Appending   bool          `cbor:"4,keyasint,omitempty"`
 	Patience    time.Duration `cbor:"5,keyasint,omitempty"`  // for a lock; 0: no limit
 	Timeout     time.Duration `cbor:"6,keyasint,omitempty"`  // of the statement
-	Longest     time.Duration `cbor:"7,keyasint,omitempty"`  // if set, Timeout is a default that may grow to this
+	Longest     time.Duration `cbor:"7,keyasint,omitempty"`  // in place of Timeout: the default limit may grow to this
 	Beside      uint64        `cbor:"8,keyasint,omitempty"`  // for stepLocks: the open transaction of the session
 	CommitWaits bool          `cbor:"9,keyasint,omitempty"`  // the session accepts Blocked for stepCommit
 	Priority    time.Duration `cbor:"10,keyasint,omitempty"` // how long the transaction keeps the turn from its snapshot on
-	Following   []Statement   `cbor:"11,keyasint,omitempty"` // for stepRun; older releases ignore them
-	Inspections []Statement   `cbor:"12,keyasint,omitempty"` // see [inspections]; older releases ignore them
+	Following   []Statement   `cbor:"11,keyasint,omitempty"` // for stepRun
+	Inspections []Statement   `cbor:"12,keyasint,omitempty"` // see [inspections]
 	remote      bool          // it comes from another node
 }
 

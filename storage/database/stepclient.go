@@ -42,9 +42,11 @@ func (c *stepClient) run(ctx context.Context, kind stepKind, in Statement, sink 
 			left = min(left, time.Until(deadline)+time.Second)
 		}
 
-		s := step{Kind: kind, Timeout: min(left, cmp.Or(c.limit, DefaultReadTime))}
-		if c.limit == 0 { // a leader of an older release knows only Timeout
+		s := step{Kind: kind}
+		if c.limit == 0 {
 			s.Longest = left
+		} else {
+			s.Timeout = min(left, c.limit)
 		}
 
 		s.Patience = c.patienceLeft(in.Patience, began)
@@ -90,7 +92,7 @@ func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) 
 	j := Job{Statements: []Statement{in}, Privilege: c.privilege, LastID: c.lastID, Step: &s}
 	asked := false
 
-	if s.First && c.d.mayForward() { // it may take longer than the lease
+	if s.First && c.d.host.Forwards() { // it may take longer than the lease
 		c.keepLease()
 	}
 
@@ -172,7 +174,7 @@ func (c *stepClient) cancelUntil(answered <-chan struct{}) {
 // share a request.
 func (d *Database) CatchUp(ctx context.Context) error {
 	err := errBehind
-	if d.mayForward() {
+	if d.host.Forwards() {
 		err = d.catchUps.Do(ctx, d.askToCatchUp)
 	}
 	if err != nil && ctx.Err() != nil {

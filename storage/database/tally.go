@@ -24,7 +24,7 @@ func (s *Session) runTallied(ctx context.Context, in Statement, sink Sink) (Outc
 	total := sqlhook.TallyFrom(ctx)
 	in.Tally = total != nil
 	out, rest, err := s.runInside(ctx, in, sink)
-	if in.Tally && err == nil && (out.Tally != nil || out.Changed > 0) {
+	if in.Tally && err == nil && out.Tally != nil {
 		total.Add(out.Tally)
 	}
 	return out, rest, err

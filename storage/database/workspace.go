@@ -131,8 +131,7 @@ func (w *workspace) rebase() error {
 // connection saw last.
 // It also resets the foreign keys, applies the quota and restarts the capture of rows for the feed.
 func (w *workspace) placeOn(base pages.Source, moved bool) error {
-	limit, _ := w.d.effectLimit()
-	w.overlay.Rebase(base, int(limit/pageSize), moved)
+	w.overlay.Rebase(base, int(w.d.engine.Limits.EffectBytes/pageSize), moved)
 	if err := w.resetKeys(); err != nil {
 		return err
 	}
@@ -213,8 +212,8 @@ func (w *workspace) explain(err error) error {
 	case w.overlay.Err() != nil:
 		return &Error{State: StateUnavailable, Message: "the database cannot be read", Hint: "see the log of the node", Err: w.overlay.Err()}
 	case s.primary() == lib.SQLITE_FULL && refused == pages.ErrLimit:
-		limit, remedy := w.d.effectLimit()
-		return fail(StateTooLong, remedy+", or change less in one transaction", "the transaction changes more than %d MiB", limit>>20)
+		return fail(StateTooLong, "raise the setting sql-effect-size, or change less in one transaction",
+			"the transaction changes more than %d MiB", w.d.engine.Limits.EffectBytes>>20)
 	case s.primary() == lib.SQLITE_FULL && refused != nil:
 		return noSpace(refused)
 	case s.primary() == lib.SQLITE_FULL && w.quota == maxPages:

@@ -33,7 +33,7 @@ func (s *Store) DatabaseIn(
 	if e := site.Environment(environment); e != nil && e.Database != "" {
 		return e.Database, nil
 	}
-	image, err := sql.Image(s.engine, "create a database", dialect)
+	image, err := sql.Image("create a database", dialect)
 	if err != nil {
 		return "", err
 	}

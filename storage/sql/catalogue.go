@@ -53,7 +53,7 @@ func (s *Store) CreateDatabaseIn(
 			engine.Fail(op, engine.KindTooLarge, "the maximum number of databases is reached")
 	}
 
-	image, err := Image(s.engine, op, dialect)
+	image, err := Image(op, dialect)
 	if err != nil {
 		return Database{}, err
 	}

@@ -12,9 +12,9 @@ import (
 )
 
 // Image returns the initial content of a database with a dialect. An empty name stands for auto.
-func Image(e *engine.Engine, op, name string) ([]byte, error) {
-	if err := checkDialect(e.Level(), op, name); err != nil {
-		return nil, err
+func Image(op, name string) ([]byte, error) {
+	if err := dialect.Check(name); err != nil {
+		return nil, engine.Fail(op, engine.KindInvalid, err.Error())
 	}
 
 	var statements []string
@@ -22,27 +22,12 @@ func Image(e *engine.Engine, op, name string) ([]byte, error) {
 		statements = append(statements, dialect.Declaration(name))
 	}
 
-	if name == dialect.PostgreSQL && e.Level() >= dialect.SnapshotLevel {
+	if name == dialect.PostgreSQL {
 		statements = append(statements, dialect.DeclareSnapshots(true))
 	}
 
 	image, err := database.ImageAfter(statements)
 	return image, engine.ReadError(op, err)
-}
-
-// CheckDialect returns the error of op unless a database of this cluster can have the dialect.
-func (s *Store) CheckDialect(op, name string) error { return checkDialect(s.engine.Level(), op, name) }
-
-func checkDialect(level int, op, name string) error {
-	if err := dialect.Check(name); err != nil {
-		return engine.Fail(op, engine.KindInvalid, err.Error())
-	}
-	if name != "" && name != dialect.Auto && level < dialect.Level {
-		return &engine.Error{Op: op, Kind: engine.KindUnavailable, Hint: "upgrade all nodes",
-			Err: fmt.Errorf("the dialect %s needs feature level %d, the cluster has %d", name,
-				dialect.Level, level)}
-	}
-	return nil
 }
 
 // dialects caches the dialect of each database, which only its file records.
@@ -55,7 +40,7 @@ type knownDialect struct {
 
 // dialectOf returns the dialect that a database has had at log index since, or later.
 func (s *Store) dialectOf(ctx context.Context, id int64, since uint64) (string, error) {
-	if s.engine.Level() < dialect.Level {
+	if s.engine.Level() < dialect.Level { // a backup that a partial restore, a restore test or verify has opened
 		return dialect.Auto, nil
 	}
 	if known, ok := s.dialects.known.Load(id); ok && known.(knownDialect).asOf >= since {

@@ -43,31 +43,11 @@ func TestDatabaseHasTheDialectOfItsCreation(t *testing.T) {
 	}
 }
 
-func TestDialectNeedsItsFeatureLevel(t *testing.T) {
-	f := storagetest.NewFixture(t)
-	ann := f.AddAccount("ann@example.org")
-	f.SetLevel(dialect.Level - 1)
-
-	_, err := f.CreateDatabaseIn(t.Context(), dialect.PostgreSQL, "shop", ann.Address, 0)
-	if storage.KindOf(err) != storage.KindUnavailable {
-		t.Errorf("postgresql: %v, want kind %v", err, storage.KindUnavailable)
-	}
-
-	d, err := f.CreateDatabaseIn(t.Context(), dialect.Auto, "shop", ann.Address, 0)
-	if err != nil || d.Dialect != dialect.Auto {
-		t.Errorf("auto: %+v, %v, want Dialect %v", d, err, dialect.Auto)
-	}
-}
-
-func TestOnlyNewDatabasesHaveSnapshotIsolation(t *testing.T) {
+func TestNewPostgreSQLDatabaseHasSnapshotIsolation(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	owner := f.AddAccount("ann@example.org")
-	f.SetLevel(dialect.SnapshotLevel - 1)
-	f.Must(storagetest.ErrorOf(f.CreateDatabaseIn(t.Context(), dialect.PostgreSQL, "old", owner.Address, 0)))
-	f.Must(f.RaiseLevel(t.Context(), dialect.SnapshotLevel))
-	f.Must(storagetest.ErrorOf(f.CreateDatabaseIn(t.Context(), dialect.PostgreSQL, "new", owner.Address, 0)))
-
-	for name, want := range map[string]int64{"old": 0, "new": dialect.SnapshotID} {
+	for name, want := range map[string]int64{dialect.SQLite: 0, dialect.PostgreSQL: dialect.SnapshotID} {
+		f.Must(storagetest.ErrorOf(f.CreateDatabaseIn(t.Context(), name, name, owner.Address, 0)))
 		if got := f.MustSQL(owner, name, "PRAGMA application_id")[0][0]; got != want {
 			t.Errorf("%s has the application_id %v, want %v", name, got, want)
 		}

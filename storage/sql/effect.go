@@ -139,8 +139,7 @@ func (b changeDatabase) assembleEffect(mail *engine.Conn) ([]byte, error) {
 }
 
 // applyPutEffectPart stores a piece of an effect. An effect that is no upload but exceeds 256 KiB is sent
-// ahead in pieces, which stay in mail.db until the files are durable, and below feature level 14 for an
-// hour.
+// ahead in pieces, which stay in mail.db until the files are durable.
 func applyPutEffectPart(t *engine.Tx, b putEffectPart) (any, error) {
 	_, err := t.DB.Exec(
 		"INSERT OR REPLACE INTO database_part (effect, n, at, data) VALUES (?, ?, ?, ?)",

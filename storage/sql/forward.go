@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"trivet/internal/pgsql/dialect"
-	"trivet/internal/pgsql/mailview"
 	"trivet/storage/database"
 	"trivet/storage/engine"
 )
@@ -39,14 +37,6 @@ const (
 	MaxSQLAnswer = 64 << 20
 	// maxSQLRows limits the rows in one answer so that their encoding fits MaxSQLAnswer.
 	maxSQLRows = 48 << 20
-	// From sqlForwardLevel on, a node can forward a job to the leader.
-	sqlForwardLevel = 3
-	// From sqlAnswersLevel on, the leader compares the earlier answers of a forwarded job.
-	sqlAnswersLevel = 4
-	// From sqlTranslatedLevel on, a forwarded job can have translated statements.
-	sqlTranslatedLevel = 8
-	// From sqlMailLevel on, every leader has the mail views in users' databases.
-	sqlMailLevel = 10
 )
 
 // SetSQLElsewhere sets the functions that forward requests to the leader and that report whether
@@ -87,8 +77,7 @@ func mustForwardDecoding() cbor.DecMode {
 
 // Forwards reports whether requests can be forwarded to a leader.
 func (h *host) Forwards() bool {
-	return h.store.forward != nil && h.store.isFollower() &&
-		h.store.engine.Level() >= sqlForwardLevel
+	return h.store.forward != nil && h.store.isFollower()
 }
 
 // defaultBarrier returns the barrier of a session that has asked for no consistency. Applications
@@ -112,16 +101,11 @@ func (h *host) defaultBarrier() func(context.Context) error {
 }
 
 // RunElsewhere implements [database.Host]. It forwards jobs to the leader, after setting their Term.
-// asked is false if nothing was sent, as when the jobs are too large or need a higher feature level.
+// asked is false if nothing was sent, as when the jobs are too large.
 func (h *host) RunElsewhere(
 	ctx context.Context, jobs []database.Job,
 ) (answers []database.Answer, asked bool, err error) {
-	compares := slices.ContainsFunc(jobs, func(j database.Job) bool { return j.Answers != nil })
-	if !h.Forwards() || compares && h.store.engine.Level() < sqlAnswersLevel {
-		return nil, false, nil
-	}
-	if h.store.engine.Level() < sqlTranslatedLevel &&
-		slices.ContainsFunc(jobs, database.Job.Translated) {
+	if !h.Forwards() {
 		return nil, false, nil
 	}
 
@@ -146,26 +130,7 @@ func (h *host) RunElsewhere(
 		return nil, true, &SQLError{State: database.StateUnknown,
 			Message: "the leader sent a malformed response", Err: err}
 	}
-	if h.store.engine.Level() < sqlMailLevel {
-		explainMissingMail(answers)
-	}
 	return answers, true, nil
-}
-
-// explainMissingMail rewords the errors of a leader that does not know the mail views.
-func explainMissingMail(answers []database.Answer) {
-	for _, a := range answers {
-		if a.Err == nil {
-			continue
-		}
-
-		name := mailview.Missing(errors.New(a.Err.Message))
-		if name == "help" || slices.ContainsFunc(MailViews(), func(v MailView) bool { return v.Name == name }) {
-			a.Err.State = database.StateUnavailable
-			a.Err.Message = "the leader runs an older release, in which a change cannot read mail." + name
-			a.Err.Hint = "finish the upgrade of all nodes"
-		}
-	}
 }
 
 // holdKey identifies a [database.Database.Hold] taken for another node.

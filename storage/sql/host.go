@@ -162,10 +162,6 @@ func (h *host) reloadSettings() {
 	}
 }
 
-// discardLevel is the feature level from which the parts of every effect can be deleted right after its
-// commit. Nodes of lower levels could then lose it in a power cut, so its parts stay for an hour.
-const discardLevel = 14
-
 // Propose implements [database.Host]. It replicates an effect that was computed on version base, in
 // parts if it exceeds effectPart.
 func (h *host) Propose(ctx context.Context, base uint64, effect, changes []byte, frees bool) error {
@@ -174,17 +170,14 @@ func (h *host) Propose(ctx context.Context, base uint64, effect, changes []byte,
 		return err
 	}
 
-	change := changeDatabase{ID: h.id, Base: base, Pages: e.Pages, Changes: changes,
-		frees: frees && h.store.engine.Allows(kindChangeDatabase, freeingChange)}
+	change := changeDatabase{ID: h.id, Base: base, Pages: e.Pages, Changes: changes, frees: frees}
 	if len(effect) <= effectPart {
 		change.Effect = effect
 		return h.commit(ctx, change, len(effect))
 	}
 
 	err = h.sendParts(ctx, &change, effect)
-	if h.store.engine.Level() >= discardLevel {
-		defer h.store.discardParts(ctx, change.Key)
-	}
+	defer h.store.discardParts(ctx, change.Key)
 	if err != nil {
 		return SQLErrorOf(err)
 	}

@@ -8,7 +8,6 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/pgsql/sqlfunc"
-	"trivet/storage/database"
 	"trivet/storage/engine"
 )
 
@@ -16,11 +15,6 @@ import (
 // or for all if that is empty.
 func (h *host) Leases(key string) (map[string]string, error) {
 	e := h.store.engine
-	if e.Level() < sqlfunc.AdvisoryLevel {
-		return nil, &SQLError{State: database.StateUnsupported, Hint: "upgrade all nodes",
-			Message: "beside an older release, only a simple query can take an advisory lock"}
-	}
-
 	leases := map[string]string{}
 	err := e.Read(context.Background(), func(c *engine.Conn) error {
 		names, err := c.Texts("SELECT name FROM database WHERE id = ?", h.id)

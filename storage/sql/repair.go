@@ -34,9 +34,7 @@ func (s *Store) Behind() <-chan struct{} { return s.behind.Changed() }
 // any copy is still behind.
 //
 // A copy that is behind needs no log entries, so the log may be truncated meanwhile. Its marker file
-// is removed only once the new file and the state are durable. Nodes below quarantineLevel send no
-// copies, so it stays behind until all are upgraded. They stop at a command that they cannot apply,
-// and so cannot contradict a newer node's decision.
+// is removed only once the new file and the state are durable.
 func (s *Store) MendDatabases(ctx context.Context, from Copies) (settled bool) {
 	settled = true
 	for id := range s.engine.Machine().BehindCopies() {

@@ -94,13 +94,8 @@ func (s *Store) SaveQuery(ctx context.Context, account int64, database, name, sq
 		TeamQuery{SavedQuery: SavedQuery{name, sql}, Account: account})
 }
 
-// SaveTeamQuery is like SaveQuery, with options. While the cluster has older nodes, an unshared
-// query is saved without its View.
+// SaveTeamQuery is like SaveQuery, with options.
 func (s *Store) SaveTeamQuery(ctx context.Context, database string, q TeamQuery) error {
-	if !s.engine.Allows(kindSaveQuery, 2) {
-		q.View = ""
-	}
-
 	name, sql := strings.TrimSpace(q.Name), q.SQL
 	switch {
 	case len(q.View) > MaxSavedQuerySQL || !utf8.ValidString(q.View):

@@ -17,7 +17,7 @@ import (
 // A large effect goes through the log as parts that are effects themselves, and one changeDatabase
 // that commits them. See ../database/DESIGN.md.
 //
-// Uploads need feature level 12. For each stagePart, every node stores the part in mail.db, and writes it
+// For each stagePart, every node stores the part in mail.db, and writes it
 // into an open transaction of the database's file. changeDatabase checks the version and that all parts
 // are stored, writes the first page and commits. dropUpload then deletes the parts, whose pages mail.db
 // keeps for other data.
@@ -127,9 +127,6 @@ type upload struct {
 	bytes   int   // encoded so far
 	sending errgroup.Group
 }
-
-// Uploads reports whether all nodes take effects in parts.
-func (h *host) Uploads() bool { return h.store.engine.Allows(kindStagePart, 1) }
 
 // Upload begins a large effect that was computed on version base.
 func (h *host) Upload(base uint64, size int64, frees bool) dbpages.Upload {

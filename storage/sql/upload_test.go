@@ -178,21 +178,6 @@ func TestFailedUploadLeavesNothing(t *testing.T) {
 	u.Sound()
 }
 
-func TestLimitsOfLargeTransactions(t *testing.T) {
-	need.FullRun(t)
-	limited := newShop(t, func(c *storage.Config) { c.SQL.EffectBytes = 9 << 20 })
-	older := newShop(t)
-	older.SetLevel(11)
-	older.MustSQL(older.owner, "shop", largeInsert)
-
-	for hint, u := range map[string]uploadFixture{"sql-effect-size": limited, "upgrade all nodes": older} {
-		_, err := u.SQL(u.owner, "shop", strings.Replace(largeInsert, "LIMIT 100", "LIMIT 700", 1))
-		if !strings.Contains(fmt.Sprint(err), hint) {
-			t.Errorf("%v lacks %q", err, hint)
-		}
-	}
-}
-
 // Another node's disk fills before the upload, during it, or just before its commit.
 func TestUploadAsksAllDisks(t *testing.T) {
 	need.FullRun(t)
@@ -213,4 +198,14 @@ func TestUploadAsksAllDisks(t *testing.T) {
 
 	u.MustSQL(u.owner, "shop", largeInsert)
 	u.hasRows(u.Fixture, 100)
+}
+
+func TestLargeTransactionKeepsASetLimit(t *testing.T) {
+	need.FullRun(t)
+	u := newShop(t, func(c *storage.Config) { c.SQL.EffectBytes = 9 << 20 })
+
+	_, err := u.SQL(u.owner, "shop", strings.Replace(largeInsert, "LIMIT 100", "LIMIT 700", 1))
+	if !strings.Contains(fmt.Sprint(err), "sql-effect-size") {
+		t.Errorf("got %v, want a refusal that names sql-effect-size", err)
+	}
 }

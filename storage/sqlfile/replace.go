@@ -59,8 +59,6 @@ func (in *Import) checkEffects(effects *sqlhook.Tally) error {
 	switch {
 	case err != nil:
 		return err
-	case effects.Incomplete:
-		return errNotReplaced("the leader runs an older release, which does not report cascades and mail")
 	case effects.Tables["mail_outbox"].Total() > 0:
 		return errNotReplaced("replacing the rows would send mail")
 	}

@@ -114,7 +114,7 @@ func (c *rowChange) accepts(done *change) bool {
 	if c.form.Has(keyEffects) {
 		return done.confirmedBy(c.form)
 	}
-	return done.Messages == 0 && !done.Tally.Incomplete && !done.spreads(c.table.Name)
+	return done.Messages == 0 && !done.spreads(c.table.Name)
 }
 
 // preview adds the form that confirms a change.

@@ -144,26 +144,28 @@ func TestQueryOnMailKeepsItsDialect(t *testing.T) {
 func TestReadingOfAChangedQuery(t *testing.T) {
 	f := newFixture(t)
 	f.SetSQLTranslator(pgwire.New(pgwire.Config{Databases: f.Store}).Translate)
+	old := storage.TeamQuery{Account: f.schedule.Account} // as an earlier release saved it: without a dialect
+	old.Name, old.SQL, old.View = "Old", "SELECT 1", "_zone=UTC"
+	f.Must(f.SaveTeamQuery(t.Context(), "shop", old))
+	f.schedule.Name = old.Name
+	f.Must(f.service.Set(t.Context(), f.schedule, "", false))
+
 	const lastMonth = "SELECT current_date - 30"
 	for _, step := range []struct {
-		level           int
 		name, zone      string
 		to              QueryChange
 		view, complaint string
 	}{
-		{autoLevel - 1, "Old", "UTC", QueryChange{SQL: lastMonth}, "", "upgrade all nodes"},
-		{autoLevel - 1, "Old", "UTC", QueryChange{SQL: "SELECT 1"}, "_zone=UTC", "in the dialect sqlite"},
-		{autoLevel, "Old", "UTC", QueryChange{SQL: "SELECT 1"}, "_zone=UTC", ""},
-		{autoLevel, "Old", "UTC", QueryChange{SQL: "SELECT 2"}, "_zone=UTC", "in the dialect sqlite"},
-		{autoLevel, "Old", "CET", QueryChange{SQL: lastMonth}, "_dialect=auto&_zone=CET", "in the dialect auto"},
-		{autoLevel, "Old", "CET", QueryChange{Dialect: "sqlite"}, "_dialect=sqlite&_zone=CET", "only the year"},
-		{autoLevel, "New", "UTC", QueryChange{SQL: "SELECT 1", Dialect: "postgresql"}, "", "choose auto or sqlite"},
-		{autoLevel, "New", "UTC", QueryChange{SQL: "SELECT @name"}, "_dialect=sqlite&_zone=UTC", "in the dialect sqlite"},
-		{autoLevel, "Alike", "UTC", QueryChange{SQL: "SELECT 1"}, "_dialect=auto&_zone=UTC", "in the dialect auto"},
-		{autoLevel, "Alike", "UTC", QueryChange{}, "_dialect=auto&_zone=UTC", ""},
-		{autoLevel, "Chosen", "UTC", QueryChange{SQL: "SELECT 1", Dialect: "auto"}, "_dialect=auto&_zone=UTC", ""},
+		{"Old", "UTC", QueryChange{SQL: "SELECT 1"}, "_zone=UTC", ""},
+		{"Old", "UTC", QueryChange{SQL: "SELECT 2"}, "_zone=UTC", "in the dialect sqlite"},
+		{"Old", "CET", QueryChange{SQL: lastMonth}, "_dialect=auto&_zone=CET", "in the dialect auto"},
+		{"Old", "CET", QueryChange{Dialect: "sqlite"}, "_dialect=sqlite&_zone=CET", "only the year"},
+		{"New", "UTC", QueryChange{SQL: "SELECT 1", Dialect: "postgresql"}, "", "choose auto or sqlite"},
+		{"New", "UTC", QueryChange{SQL: "SELECT @name"}, "_dialect=sqlite&_zone=UTC", "in the dialect sqlite"},
+		{"Alike", "UTC", QueryChange{SQL: "SELECT 1"}, "_dialect=auto&_zone=UTC", "in the dialect auto"},
+		{"Alike", "UTC", QueryChange{}, "_dialect=auto&_zone=UTC", ""},
+		{"Chosen", "UTC", QueryChange{SQL: "SELECT 1", Dialect: "auto"}, "_dialect=auto&_zone=UTC", ""},
 	} {
-		f.SetLevel(step.level)
 		f.schedule.Name, f.schedule.Zone = step.name, step.zone
 		complaint, err := f.service.SetWithQuery(t.Context(), f.schedule, step.to, false)
 		if err != nil {

@@ -15,9 +15,6 @@ import (
 	"trivet/storage"
 )
 
-// autoLevel is the feature level from which every node runs a saved query in the dialect auto.
-const autoLevel = 18
-
 // QueryChange changes the saved query of a schedule. An empty field changes nothing.
 type QueryChange struct{ SQL, Dialect, Zone string }
 
@@ -74,20 +71,6 @@ func (s *Service) changed(ctx context.Context, in Schedule, q storage.TeamQuery,
 func (s *Service) understands(ctx context.Context, in Schedule, q storage.TeamQuery, name string) bool {
 	a := s.answer(ctx, in, q, name)
 	return a.err == nil && a.warning == ""
-}
-
-// forOlderNodes returns a query that nodes without the dialect auto answer alike, or fails.
-func (s *Service) forOlderNodes(ctx context.Context, in Schedule, q storage.TeamQuery) (storage.TeamQuery, error) {
-	r := question.OfSaved(q)
-	if s.Store.Level() >= autoLevel || r.Dialect != dialect.Auto {
-		return q, nil
-	}
-	if s.answer(ctx, in, q, dialect.SQLite).warning != "" || s.readingsDiffer(ctx, in, q) {
-		return q, invalid("an older node would give this query another answer; upgrade all nodes, or choose the dialect sqlite")
-	}
-
-	r.Dialect = ""
-	return question.Saved(q, r), nil
 }
 
 // nameDialect says which dialect a new schedule or a new text of its query gets, if there is a choice.

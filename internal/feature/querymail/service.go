@@ -88,9 +88,6 @@ func (s *Service) SetWithQuery(ctx context.Context, in state.Schedule, to QueryC
 
 	if !paused {
 		in.Due = due.UnixMilli()
-		if query, err = s.forOlderNodes(ctx, in, query); err != nil {
-			return "", err
-		}
 		if warning, err = s.try(ctx, in, query); err != nil {
 			return "", err
 		}

@@ -51,8 +51,6 @@ func (s *Service) RetryRows(ctx context.Context, actor storage.Account, name str
 		return err
 	case len(l.Senders) == 0:
 		return invalid("%s has no sender; see 'trivet database outbox %[1]s'", name)
-	case s.cfg.Store.Level() < state.VerdictLevel:
-		return refuse(storage.KindUnavailable, "this needs feature level %d; upgrade all nodes", state.VerdictLevel)
 	}
 	db, err := s.open(ctx, l, 5*time.Second)
 	if err != nil {

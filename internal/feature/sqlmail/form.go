@@ -23,10 +23,10 @@ type Form struct {
 }
 
 // OfferForms gives a site's database an outbox for its forms. It returns the ID of the database, or 0
-// if the feature level is too low or another table has the name.
+// if another table has the name.
 func (s *Service) OfferForms(ctx context.Context, name string, on storage.SQLSession) (int64, error) {
 	l, err := s.owned(ctx, Operator, name)
-	if err != nil || s.cfg.Store.Level() < state.Level {
+	if err != nil {
 		return 0, err
 	}
 	db := session{on}

@@ -141,7 +141,7 @@ func (s *sending) isDue(at time.Time) bool {
 // add puts a row into the batch, unless it has been sent.
 func (s *sending) add(ctx context.Context, token string) error {
 	known, err := s.state.ByToken(ctx, s.database, token)
-	retries := known != nil && known.Outcome().State == state.Failed && s.cfg.Store.Level() >= state.VerdictLevel
+	retries := known != nil && known.Outcome().State == state.Failed
 	if err != nil || known != nil && !known.Written {
 		if retries { // the row may have been corrected already, and marking it as written wakes nobody
 			s.again = min(s.again, retryAfter)

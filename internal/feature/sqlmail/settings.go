@@ -113,8 +113,6 @@ func (s *Service) Prepare(
 	switch {
 	case err != nil:
 		return nil, err
-	case s.cfg.Store.Level() < state.Level:
-		return nil, refuse(storage.KindUnavailable, "this needs feature level %d; upgrade all nodes", state.Level)
 	case len(addresses) > maxGrants:
 		return nil, invalid("a database can have %d addresses of each kind", maxGrants)
 	}

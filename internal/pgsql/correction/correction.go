@@ -7,9 +7,6 @@ package correction
 
 import "strings"
 
-// Level is the feature level from which all nodes honour the mark of corrected SQL definitions.
-const Level = 18
-
 // opening is the part of the mark that is also found in stored SQL, where the end of a comment is escaped.
 const opening = "/*trivet:corrected*"
 

@@ -15,8 +15,6 @@ import (
 )
 
 const (
-	// Level is the feature level from which unique constraints can be deferred.
-	Level = 12
 	// Table has the duplicates of the open transaction. Its name also begins those of the triggers.
 	Table = "trivet_duplicate"
 	// Mark is in the definition of the index. Writers lock its keys like those of a unique index.

@@ -60,9 +60,6 @@ func Translates(session any) bool {
 // declares numeric and other types with a prefix that makes SQLite keep their text.
 func TypeName(declared string) string { return strings.TrimPrefix(declared, "text_") }
 
-// SnapshotLevel is the feature level from which REPEATABLE READ can be snapshot isolation.
-const SnapshotLevel = 12
-
 // SnapshotID is the application_id of a postgresql database whose REPEATABLE READ is snapshot
 // isolation. With any other, that level is serializable. As a part of the file's header, the choice
 // is in every copy of the database.

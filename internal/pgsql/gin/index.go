@@ -16,9 +16,6 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// Level is the feature level from which all nodes can maintain an index.
-const Level = 12
-
 const (
 	prefix          = "trivet_inverted_"
 	keysFunction    = "pg_inverted_keys_text_any"

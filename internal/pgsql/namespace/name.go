@@ -9,9 +9,6 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// Level is the feature level from which a database can have objects in several schemas.
-const Level = 12
-
 // Schemas that need not be created.
 const (
 	Public    = "public"

@@ -12,7 +12,7 @@ import (
 // Path has the schemas of a database, and the order in which a session searches them.
 type Path struct {
 	// Main is the schema that stored names omit. It is public, unless CREATE SCHEMA has named
-	// another below [Level].
+	// another below feature level 12.
 	Main     string
 	All      []string
 	Searched []string // those of search_path that exist

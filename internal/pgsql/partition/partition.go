@@ -9,9 +9,6 @@ import (
 	"strings"
 )
 
-// Level is the feature level from which tables can be partitioned.
-const Level = 12
-
 // Mark begins the names of the indexes and constraints that a root has on behalf of its partitions.
 const Mark = "trivet_partition:"
 

@@ -26,7 +26,6 @@ func readComposite(r *reader, name string) statement {
 	r.Expect("AS")
 	attributes := enclosed(r, func() attribute { return readAttribute(r) })
 	return func(m *migration) {
-		m.requireTypesLevel("a composite type")
 		name := m.claimType(name)
 		if m.taken(name) {
 			fail("42P07", "relation %q already exists", name)

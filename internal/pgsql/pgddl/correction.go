@@ -22,16 +22,10 @@ func (t *table) settleMarks() {
 	}
 }
 
-// settleMark removes a mark that makes no difference, or that some node would disregard.
+// settleMark removes a mark that makes no difference.
 func (t *table) settleMark(source *string) {
-	switch {
-	case !correction.IsMarked(*source):
-	case !t.isCorrected(*source):
+	if correction.IsMarked(*source) && !t.isCorrected(*source) {
 		*source = correction.Unmark(*source)
-	case !t.m.HasLevel(correction.Level):
-		*source = correction.Unmark(*source)
-		t.m.Notice("01000", "while a node runs an earlier release, this may give other results than in PostgreSQL: "+
-			*source+"; after the upgrade, 'trivet doctor' prints the statement that renews it")
 	}
 }
 

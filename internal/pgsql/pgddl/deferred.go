@@ -13,7 +13,7 @@ import (
 // canDefer reports whether a constraint of the table can be checked later than with each row.
 func (t *table) canDefer(c *constraint) bool {
 	return c.Kind == syntax.ForeignKey || c.Kind == syntax.Unique && !c.index.NullsNotDistinct &&
-		t.Partitioning == nil && t.PartitionOf == "" && !altertable.IsTemporary(t.Name) && t.m.HasLevel(deferrable.Level)
+		t.Partitioning == nil && t.PartitionOf == "" && !altertable.IsTemporary(t.Name)
 }
 
 func (t *table) deferredKeys() (keys []deferrable.Key) {

@@ -30,8 +30,6 @@ func (t *table) invertedFor(x *index, k schema.IndexKey) (_ gin.Index, obstacle 
 		obstacle = "it has both an expression and WHERE; omit WHERE"
 	case t.Column("_rowid_") != nil:
 		obstacle = "its table has a column _rowid_"
-	case !t.m.HasLevel(gin.Level):
-		obstacle = "some nodes run an older release; upgrade them, and run REINDEX"
 	}
 	return gin.Index{Table: t.Name, Kind: gin.KindOf(of), Value: sql}, obstacle
 }

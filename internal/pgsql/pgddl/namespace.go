@@ -20,17 +20,7 @@ const maxSchemas = 10_000
 
 // Place returns the stored name for a new object. It fails through [pgsql.Abort].
 func Place(s Session, written string) string {
-	name := pgsql.Must(pgsql.Must(s.Schema()).Path.Place(written))
-	if name != namespace.Bare(name) {
-		requireSeveralSchemas(s)
-	}
-	return name
-}
-
-func requireSeveralSchemas(s Session) {
-	if !s.HasLevel(namespace.Level) {
-		refuse("a second schema while a node runs an earlier release", "upgrade all nodes")
-	}
+	return pgsql.Must(pgsql.Must(s.Schema()).Path.Place(written))
 }
 
 // requireSchema fails unless a schema exists.
@@ -130,10 +120,7 @@ func (m *migration) createSchema(space string, ifMissing bool) {
 		fail("42939", "the name %q is reserved; choose another beginning", space)
 	case len(path.All) >= maxSchemas:
 		fail("54000", "a database can have at most %d schemas; use another database", maxSchemas)
-	case !m.HasLevel(namespace.Level) && len(path.All) == 1 && m.contentsOf(path.Main).isEmpty():
-		m.declareSchemas(space, []string{namespace.Public, space}) // earlier releases can use one schema of any name
 	default:
-		requireSeveralSchemas(m)
 		m.declareSchemas(path.Main, append(slices.Clip(path.All), space))
 	}
 }
@@ -154,7 +141,6 @@ func readAlterSchema(r *reader, space string) statement {
 // renameSchema moves the objects of a schema to a new one. No rows are copied.
 func (m *migration) renameSchema(from, to string) {
 	m.requireSchema(from)
-	requireSeveralSchemas(m)
 	m.createSchema(to, false)
 	c := m.contentsOf(from)
 	for _, name := range c.relations {

@@ -113,7 +113,6 @@ func isHstore(t types.Type) bool { return t.Is(types.Hstore) || t.Element().Is(t
 
 // requireHstore fails unless a column may have that type.
 func (m *migration) requireHstore() {
-	m.requireTypesLevel("a column of hstore")
 	if !m.hasExtension("hstore") {
 		pgsql.Abort(hint.MissingType("hstore"))
 	}
@@ -162,7 +161,6 @@ func readExtension(r *reader, c creation) statement {
 		}
 		switch c.name {
 		case "hstore":
-			m.requireTypesLevel("the extension hstore")
 			if !routine.Builtin(m.schema(), c.name).Known() {
 				fail("42710", "type %q already exists; rename it first", c.name)
 			}

@@ -31,7 +31,6 @@ type inspection struct {
 
 func (i inspection) Env() bind.Env                   { return i.env }
 func (i inspection) Schema() (*schema.Schema, error) { return i.env.Schema, nil }
-func (inspection) HasLevel(int) bool                 { return true }
 
 // Outdated returns the definitions of a database that would be translated differently if they were new.
 func Outdated(env bind.Env) (all []Renewal, err error) {

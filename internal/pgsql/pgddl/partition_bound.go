@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/partition"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -70,12 +69,9 @@ func readBound(r *reader) (b partition.Bound) {
 
 // checkScheme checks the keys of a partitioned table.
 func (t *table) checkScheme() {
-	if !t.m.HasLevel(partition.Level) {
-		refuse("a partitioned table while a node runs an earlier release", "upgrade all nodes")
-	}
 	for _, key := range t.Partitioning.Keys {
 		t.requireSameKey(key)
-		if t.old == nil && t.m.HasLevel(correction.Level) && t.isCorrected(key) {
+		if t.old == nil && t.isCorrected(key) {
 			refuse("this expression as a partition key", "partition by a column")
 		}
 

@@ -36,8 +36,6 @@ type Session interface {
 	Define(sql string) error
 	// SearchPath returns the value of search_path.
 	SearchPath() string
-	// HasLevel reports whether the cluster has a feature level.
-	HasLevel(level int) bool
 	// Vacuum runs SQLite's VACUUM, outside a transaction.
 	Vacuum() error
 }

@@ -7,8 +7,6 @@ import (
 
 	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/namespace"
-	"trivet/internal/pgsql/pgfunc"
-	"trivet/internal/pgsql/routine"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
@@ -59,7 +57,6 @@ func (m *migration) bind(source string, temporary bool, f func(bind.Parts, *synt
 		parts := bind.NewParts(b.tree, env)
 		b.sql = parts.Text(f(parts, b.tree))
 		b.references = parts.References()
-		m.requireKnownToAll(b)
 		return b, nil
 	}()
 	if e, ok := errors.AsType[*pgsql.Error](err); ok {
@@ -67,28 +64,6 @@ func (m *migration) bind(source string, temporary bool, f func(bind.Parts, *synt
 	}
 	return pgsql.Must(b, err)
 }
-
-// requireKnownToAll refuses a source with a function or a cast that some node cannot evaluate.
-func (m *migration) requireKnownToAll(b bound) {
-	if calls(b.sql, func(name string) bool {
-		level := levelOf(name)
-		return level > 0 && !m.HasLevel(level)
-	}) {
-		refuse("a function in this definition while a node runs an earlier release", "upgrade all nodes")
-	}
-	for i, t := range b.tree.Tokens[1:] {
-		if name := b.tree.Tokens[i].Folded(); t.Is("(") && pgfunc.Level(name) > correction.Level &&
-			!m.HasLevel(pgfunc.Level(name)) && routine.OnPath(m.schema(), name) == nil { // each node binds the source
-			refuse(name+"() in a definition while a node runs an earlier release", "upgrade all nodes")
-		}
-		if castsToLaterType(b.tree.Tokens[i], t) && routine.Builtin(m.schema(), t.Folded()).Known() {
-			m.requireTypesLevel("a cast to " + t.Text + " in a definition")
-		}
-	}
-}
-
-// laterTypes are the built-in types that came with [typesLevel].
-var laterTypes = syntax.NewKeywords("bit varbit hstore")
 
 const selectWord = "SELECT "
 

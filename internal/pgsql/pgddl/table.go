@@ -169,9 +169,6 @@ func (t *table) render() *schema.Table {
 	stored.Slots, stored.Constraints, stored.Dependents = max(t.Slots, 1), nil, nil
 	for _, c := range t.Columns {
 		t.m.renewComposite(c)
-		if c.Type.IsBits() || c.Type.Element().IsBits() {
-			t.m.requireTypesLevel("a column of bit strings")
-		}
 		if isHstore(c.Type) {
 			t.m.requireHstore()
 		}

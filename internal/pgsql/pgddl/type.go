@@ -41,15 +41,6 @@ func (m *migration) declare(c *schema.Column, name string) {
 	c.Type, c.Enum = types.NamedExactly("text"+name[len(element):]), element
 }
 
-// typesLevel is the feature level from which all nodes know bit strings and composite types.
-const typesLevel = 12
-
-func (m *migration) requireTypesLevel(feature string) {
-	if !m.HasLevel(typesLevel) {
-		refuse(feature+" while a node runs an earlier release", "upgrade all nodes")
-	}
-}
-
 // orFail returns a condition for CHECK that fails with its own error.
 func orFail(condition, state, message string) string {
 	return "CASE WHEN NOT (" + condition + ") THEN " + schema.Failure(state, message) + " END"

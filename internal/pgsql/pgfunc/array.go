@@ -33,8 +33,8 @@ var arrays = []entry{
 	define(":float(any) any", func(a Args) any { return a.float(0) }),
 	define(":with_element(any, int4, any) T[]", withElement).withNulls().
 		needs(func(a Args) int { return 64*min(max(a.int(1), 0), types.MaxElements) + escaped(a) }),
-	define(":label_ranks(text[], text[]) int4[]", labelRanks).since(12),
-	define(":ranked_labels(int4[], text[]) text[]", rankedLabels).since(12),
+	define(":label_ranks(text[], text[]) int4[]", labelRanks).late(),
+	define(":ranked_labels(int4[], text[]) text[]", rankedLabels).late(),
 	inline("cardinality(T[]) int4", "json_array_length($1)"),
 	inline("array_length array_upper(T[], int4) int4",
 		"nullif(json_array_length($1) * ($2 = 1), 0)"),

@@ -48,7 +48,7 @@ var binaries = []entry{
 	// After the milliseconds and the version come 12 bits of their fraction (RFC 9562, section 6.2).
 	inline("uuidv7() uuid", "pg_uuid_bytea_int4(unhex(pg_overlay_text_text_int4_int4(printf('%015x', "+
 		"pg_interval_length(pg_timestamp_diff(pg_clock_timestamp(), '1970-01-01')) * 512 / 125), '7', 13, 0) || "+
-		"hex(randomblob(8))), 7)").since(19),
+		"hex(randomblob(8))), 7)").late(),
 	define(":uuid(bytea, int4) uuid", func(a Args) any { return uuid(a.bytes(0), a.int(1)) }),
 	define(":time_uuid(timestamptz, bytea) uuid", timeUUID),
 	define("uuid_generate_v3(uuid, text) uuid", func(a Args) any { return namedUUID(a, md5.New(), 3) }),

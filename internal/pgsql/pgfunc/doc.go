@@ -20,9 +20,10 @@
 //
 // A client may call a body with any arguments, so each limits its own work.
 //
-// To add a function, put an entry in the list for its subject, such as texts in text.go. Mark a new
-// body with since and the unreleased feature level, because older nodes lack it. Loose typing
-// takes the entries that are named in the list borrowed in pgsql/bind/loose.go.
+// To add a function, put an entry in the list for its subject, such as texts in text.go. Mark it as late,
+// because a user may have a function of that name. A node of 0.7.0 cannot evaluate a stored definition that
+// calls it, so refuse those below a new feature level. Loose typing takes the entries that are named in the
+// list borrowed in pgsql/bind/loose.go.
 //
 // TestCatalogueAgreesWithLists in package bind names the other lists that a new entry belongs in:
 // those of package routine if it is volatile, and postgreSQLAggregates if it is an aggregate.

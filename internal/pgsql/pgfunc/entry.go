@@ -26,7 +26,6 @@ const (
 
 // Overload is one form of a function or operator.
 type Overload struct {
-	Level    int // as in [Body]
 	Kind     Kind
 	Params   []Param
 	Variadic bool // the last parameter repeats
@@ -34,6 +33,9 @@ type Overload struct {
 	// SQL has $1 to $9 for the arguments, $* for all of them, $z for the time zone and $t for the
 	// name of T. @name stands for the call as it was written, with its clauses, under that name.
 	SQL string
+	// Late marks a function that came after users could define their own. A user's function of the same name
+	// comes first, so that calls in stored definitions keep their meaning.
+	Late bool
 }
 
 // Param is a parameter or a result.
@@ -46,7 +48,6 @@ type Param struct {
 // Body is a function in Go.
 type Body struct {
 	Params []string // the words of the signature
-	Level  int      // the feature level from which all nodes have it, or 0
 	Nulls  bool     // it is called even with NULL arguments
 	Call   func(Args) any
 	Extra  func(Args) int // the memory that it needs out of proportion to its arguments; may be nil
@@ -58,6 +59,7 @@ type entry struct {
 	kind       Kind
 	sql        string
 	body       Body
+	isLate     bool
 }
 
 func inline(signatures, sql string) entry { return entry{signatures: signatures, sql: sql} }
@@ -70,16 +72,16 @@ func (e entry) as(kind Kind) entry               { e.kind = kind; return e }
 func (e entry) withNulls() entry                 { e.body.Nulls = true; return e }
 func (e entry) needs(extra func(Args) int) entry { e.body.Extra = extra; return e }
 
-// since returns the entry with a [Body.Level].
-func (e entry) since(level int) entry {
-	e.body.Level = level
+// late returns the entry with [Overload.Late].
+func (e entry) late() entry {
+	e.isLate = true
 	return e
 }
 
-// since returns the entries with a [Body.Level].
-func since(level int, groups ...[]entry) (all []entry) {
+// late returns the entries with [Overload.Late].
+func late(groups ...[]entry) (all []entry) {
 	for _, e := range slices.Concat(groups...) {
-		all = append(all, e.since(level))
+		all = append(all, e.late())
 	}
 	return all
 }
@@ -101,9 +103,9 @@ var (
 
 func init() {
 	for _, e := range slices.Concat(conversions, integers(), floats(), numerics, texts, binaries,
-		patterns, times, formats, arrays, since(12, hstores), documents(), networks, similarities, ordered, aggregates(),
+		patterns, times, formats, arrays, late(hstores), documents(), networks, similarities, ordered, aggregates(),
 		searches(), passwords, partitionHashes, invertedIndexes, nestedArrays,
-		since(12, bitStrings, composites, jsonPaths, inputsAndOutputs())) {
+		late(bitStrings, composites, jsonPaths, inputsAndOutputs())) {
 		for signature := range strings.SplitSeq(e.signatures, ";") {
 			e.register(signature)
 		}
@@ -118,7 +120,7 @@ var operatorNames = strings.NewReplacer("+", "plus", "-", "minus", "*", "star", 
 func (e entry) register(signature string) {
 	head, rest, _ := strings.Cut(signature, "(")
 	list, results, _ := strings.Cut(rest, ")")
-	names, o := strings.Fields(head), Overload{Kind: e.kind, SQL: e.sql, Level: e.body.Level}
+	names, o := strings.Fields(head), Overload{Kind: e.kind, SQL: e.sql, Late: e.isLate}
 	var words, args, defaults []string
 	for item := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
 		word, otherwise, optional := strings.Cut(strings.TrimSpace(item), "=")

@@ -19,14 +19,6 @@ func Has(name string, kind Kind) bool {
 // Exists reports whether the catalogue has a function or operator of that name.
 func Exists(name string) bool { return overloads[name] != nil }
 
-// Level returns the feature level from which all nodes have a function or operator of this name, or 0.
-func Level(name string) int {
-	if !Exists(name) {
-		return 0
-	}
-	return slices.MinFunc(overloads[name], func(a, b Overload) int { return a.Level - b.Level }).Level
-}
-
 // Match is an overload with the types that it has for some arguments.
 type Match struct {
 	Overload

@@ -11,9 +11,6 @@ import (
 	"trivet/pgsql/types"
 )
 
-// AggregateLevel is the feature level from which users can create aggregates.
-const AggregateLevel = 12
-
 // Aggregate is the part of a [Routine] that only CREATE AGGREGATE defines. The routine's inline body
 // calls the transition function and then the final one, if there is one, and so follows their renaming.
 //

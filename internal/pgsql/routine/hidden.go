@@ -29,7 +29,7 @@ func (r *Routine) IsHidden(s *schema.Schema) bool {
 		return p.Default == "" && !isUserType(p.Type) && builtIn.Type.Known() && builtinType(p.Type).OID == builtIn.Type.OID
 	}
 	return r.Aggregate == nil && slices.ContainsFunc(pgfunc.Overloads(name), func(o pgfunc.Overload) bool {
-		return o.Kind == pgfunc.Scalar && o.Level == 0 && slices.EqualFunc(r.Inputs(), o.Params, isSame)
+		return o.Kind == pgfunc.Scalar && !o.Late && slices.EqualFunc(r.Inputs(), o.Params, isSame)
 	})
 }
 

@@ -8,9 +8,6 @@ import (
 	"trivet/pgsql/builtin"
 )
 
-// AdvisoryLevel is the feature level from which the leader's lock manager knows advisory locks.
-const AdvisoryLevel = 12
-
 // AdvisoryKey returns the name of the advisory lock on one or two numbers, such as "[1 2]".
 func AdvisoryKey(numbers builtin.Args) string { return fmt.Sprint([]any(numbers)) }
 
@@ -25,7 +22,7 @@ type LockQuery struct {
 	// Waits says that the session waits for Key, and will ask again within a second or two. The query
 	// fails if that is a deadlock.
 	Waits bool `cbor:"3,keyasint,omitempty"`
-	// All asks for the other types of locks too, and for the blockers. Older releases ignore it.
+	// All asks for the other types of locks too, and for the blockers.
 	All bool `cbor:"4,keyasint,omitempty"`
 }
 

@@ -2,10 +2,6 @@ package sqlfunc
 
 import "trivet/pgsql/types"
 
-// LockingLevel is the feature level from which the leader's lock manager serves SERIALIZABLE, and knows
-// [NoWait] and the modes of LOCK TABLE.
-const LockingLevel = 14
-
 // Locking tells the lock manager what it cannot see in a translated statement.
 type Locking uint8
 
@@ -49,14 +45,10 @@ func (l Lock) Row() []any {
 	return row
 }
 
-// LockOf decodes the result of [Lock.Row]. Older releases send only its first three values.
+// LockOf decodes the result of [Lock.Row].
 func LockOf(row []any) Lock {
-	l := Advisory(types.String(row[0]), types.String(row[1]), row[2] == true)
-	if len(row) == 3 {
-		return l
-	}
-
-	l.Type, l.Mode = types.String(row[3]), types.String(row[4])
+	l := Lock{Key: types.String(row[0]), Session: types.String(row[1]), Granted: row[2] == true,
+		Type: types.String(row[3]), Mode: types.String(row[4])}
 	for _, session := range row[5:] {
 		l.Blockers = append(l.Blockers, types.String(session))
 	}

@@ -40,8 +40,6 @@ type Step struct {
 	Counts bool   `json:",omitempty"` // its changed rows are those of the statement
 	Result bool   `json:",omitempty"` // its rows are those of the statement
 
-	// Earlier releases ignore the following, and run SQL without these precautions.
-
 	// Guarded makes it an error to change a row of Table after one of the step's functions has.
 	Guarded bool `json:",omitempty"`
 	// Source is the part of SQL that gives a change its rows. Each is written before the next is computed.
@@ -434,9 +432,6 @@ func PackSQL(values []string) string {
 	}
 	return sql
 }
-
-// UnpackLevel is the feature level from which every leader can run a result of [UnpackSQL].
-const UnpackLevel = 16
 
 // UnpackSQL returns the SQL of value i of a result of [PackSQL].
 func UnpackSQL(packed string, i int) string { return fmt.Sprintf("pg_unpack(%s, %d)", packed, i) }

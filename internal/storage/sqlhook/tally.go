@@ -27,19 +27,13 @@ func (r RowCounts) Total() int64 { return r.Inserted + r.Updated + r.Deleted }
 // keys. The console shows it before a commit.
 type Tally struct {
 	Tables map[string]RowCounts `cbor:"1,keyasint,omitempty"`
-	// Incomplete reports that a statement ran on a node of a release that does not count.
-	Incomplete bool `cbor:"-"`
 }
 
 // NewTally returns an empty tally.
 func NewTally() *Tally { return &Tally{Tables: map[string]RowCounts{}} }
 
-// Add adds the tally of a statement that has written. nil makes t incomplete.
+// Add adds the tally of a statement that has written.
 func (t *Tally) Add(statement *Tally) {
-	if statement == nil {
-		t.Incomplete = true
-		return
-	}
 	for name, b := range statement.Tables {
 		a := t.Tables[name]
 		t.Tables[name] = RowCounts{a.Inserted + b.Inserted, a.Updated + b.Updated, a.Deleted + b.Deleted,

@@ -254,12 +254,8 @@ type pauseSender struct {
 	Account int64 `cbor:"1,keyasint"`
 }
 
-// Pause stops each outbox that can send as an account, until its senders are granted again. It does
-// nothing below feature level 11; [Link.Paused] shows the result.
+// Pause stops each outbox that can send as an account, until its senders are granted again.
 func (s *Store) Pause(ctx context.Context, account int64) error {
-	if !s.engine.Allows(kindPause, 1) {
-		return nil
-	}
 	return s.engine.Decide(ctx, kindPause, pauseSender{account})
 }
 

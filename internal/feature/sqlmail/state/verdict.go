@@ -25,7 +25,7 @@ var doubtSchema = engine.Step{Version: 46, Piece: 790, SQL: []string{
 	`CREATE INDEX suppression_doubt_age ON suppression_doubt (account_id, at)`,
 }}
 
-// formerlyDead matches the replies that suppress below [VerdictLevel], as they do on older nodes.
+// formerlyDead matches the replies that suppress below [VerdictLevel], where old entries of the log are replayed.
 var formerlyDead = regexp.MustCompile(`^(5\d\d[ -])?5\.(1\.(1|2|3|6|10)|2\.1|4\.4)\b|^55[16] |` +
 	`^5.*((user|mailbox|recipient) (not found|unknown|unavailable)|(no such|unknown) (user|mailbox))`)
 

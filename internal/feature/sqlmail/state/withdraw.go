@@ -20,9 +20,6 @@ type withdrawGrant struct {
 	Address  string `cbor:"3,keyasint"`
 }
 
-// CanWithdraw reports whether the feature level allows [Store.Withdraw].
-func (s *Store) CanWithdraw() bool { return s.engine.Allows(kindWithdraw, 1) }
-
 // Withdraw ends the grant of one address. Unlike [Store.Grant], it neither resumes a paused outbox nor
 // makes another sender the default.
 func (s *Store) Withdraw(ctx context.Context, database int64, role Role, address string) error {
@@ -45,11 +42,8 @@ type suspendInboxes struct {
 }
 
 // SuspendInboxes switches off the inboxes that an account has connected itself, until they are granted
-// again. It does nothing below feature level 15; [Link.Suspended] shows the result.
+// again.
 func (s *Store) SuspendInboxes(ctx context.Context, account int64) error {
-	if !s.engine.Allows(kindSuspend, 1) {
-		return nil
-	}
 	return s.engine.Decide(ctx, kindSuspend, suspendInboxes{account})
 }
 
