@@ -56,7 +56,7 @@ func (p *Part) Jobs() []work.Job {
 	}, {
 		Name: "run a scheduled query", Effect: work.Resumed, Every: time.Second, Table: "query_schedule", Retry: retry,
 		Limit: maxQueries,
-		Tasks: work.Grouped(store.Schedules.Due, func(s querymail.Schedule) int64 { return s.Account },
+		Tasks: work.Grouped(p.Schedules.Due, func(s querymail.Schedule) int64 { return s.Account },
 			p.Schedules.RunDue),
 	}}
 }

@@ -53,7 +53,7 @@ type Schedule struct {
 }
 
 func describe(s querymail.Schedule) Schedule {
-	return Schedule{Schedule: s, Paused: s.Due == 0, Next: s.InZone(s.Due), Last: s.InZone(s.Ran)}
+	return Schedule{Schedule: s, Paused: s.Due == 0, Next: s.InZone(querymail.NextRun(s)), Last: s.InZone(s.Ran)}
 }
 
 // findSchedule returns a schedule. If only that is missing, the result still names it and its owner.

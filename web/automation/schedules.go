@@ -45,6 +45,9 @@ func (*schedulesPage) Timing(cron string) timing {
 	return timing{Time: "07:00"}
 }
 
+// NextRun returns when a schedule runs next, in its zone.
+func (*schedulesPage) NextRun(s querymail.Schedule) time.Time { return s.InZone(querymail.NextRun(s)) }
+
 func (p *schedulesPage) load() (err error) {
 	ctx, a := p.http.Context(), p.visit.Account
 	p.Database = question.Database(p.http.PathValue("database"))

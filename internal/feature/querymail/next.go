@@ -1,6 +1,7 @@
 package querymail
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -38,12 +39,53 @@ func next(expression, zoneName string, now time.Time) (time.Time, error) {
 	return at, nil
 }
 
-// isEarly reports whether a schedule is due at a time that earlier rules of its zone gave for following. If Morocco
-// turns its clocks back for good, 07:00 is stored as 06:00 UTC, and must not come again at 07:00 UTC.
-func isEarly(s state.Schedule, following time.Time) bool {
+
+// ruleShifts are the amounts by which new rules may move the clocks of a zone, the likeliest first.
+var ruleShifts = []time.Duration{time.Hour, 2 * time.Hour, 30 * time.Minute, tz.LargestChange, 15 * time.Minute, 45 * time.Minute}
+
+// NextRun returns when a schedule runs next by this node's rules for its zone, in Unix milliseconds, or 0 if it is
+// paused.
+//
+// Its Due may come from other rules. If Morocco turns its clocks back for good, 07:00 is stored as 06:00 UTC, and now
+// means 07:00 UTC. The stored value is never corrected: it identifies the run, so that nodes with different rules
+// cannot both make it.
+func NextRun(s Schedule) int64 {
 	due := time.UnixMilli(s.Due)
-	at, err := next(s.Cron, s.Zone, due.Add(-time.Second))
-	return err == nil && at.Equal(following) && at.Sub(due) <= tz.LargestChange && due.Unix()%60 == 0
+	if at, err := next(s.Cron, s.Zone, due.Add(-time.Second)); s.Due == 0 || err != nil || at.Equal(due) {
+		return s.Due
+	}
+
+	near := timesNear(s, due)
+	if slices.Contains(near, s.Due) { // a time that the clocks skip
+		return s.Due
+	}
+
+	for _, shift := range ruleShifts {
+		earlier, later := due.Add(-shift).UnixMilli(), due.Add(shift).UnixMilli()
+		isEarlier, isLater := slices.Contains(near, earlier), slices.Contains(near, later)
+
+		// For "0 7,9 * * *", 08:00 may be either. If it is the second, the first has run at 06:00.
+		if isLater && (!isEarlier || s.Ran >= earlier-shift.Milliseconds()) {
+			return later
+		}
+		if isEarlier {
+			return earlier
+		}
+	}
+	return s.Due
+}
+
+// timesNear returns the times of a valid schedule that new rules could have moved to due, in Unix milliseconds.
+func timesNear(s Schedule, due time.Time) (near []int64) {
+	for at := due.Add(-tz.LargestChange - time.Second); ; {
+		following, err := next(s.Cron, s.Zone, at)
+		if err != nil || !following.After(at) || following.Sub(due) > tz.LargestChange {
+			return near
+		}
+
+		at = following
+		near = append(near, at.UnixMilli())
+	}
 }
 
 // rezoned returns the time at which the clocks of zone show what those of t's own zone show at t.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/base/tz"
 	"trivet/internal/mail/inbound"
 	"trivet/internal/mail/submit"
 	"trivet/pgwire"
@@ -84,7 +85,7 @@ func newFixture(t *testing.T) *fixture {
 func (f *fixture) later(hours time.Duration, messages int) []Schedule {
 	f.T.Helper()
 	f.Clock.Advance(hours * time.Hour)
-	due, err := f.Schedules.Due(f.T.Context())
+	due, err := f.service.Due(f.T.Context())
 	f.Must(err)
 	for _, s := range due {
 		f.Must(f.service.RunDue(f.T.Context(), s))
@@ -115,18 +116,74 @@ func TestMailedOnce(t *testing.T) {
 	}
 }
 
-func TestTimeOfEarlierZoneRulesIsMailedOnce(t *testing.T) {
-	f := newFixture(t) // at 12:00
-	f.schedule.Cron = "0 14 * * *"
-	f.Must(f.service.Set(t.Context(), f.schedule, "", false))
-	stored, err := f.Schedules.Get(t.Context(), f.schedule.Key)
-	f.Must(err)
-	stored.Due -= time.Hour.Milliseconds()
-	f.Must(f.Schedules.Set(t.Context(), stored))
 
-	f.later(1, 1)
-	f.later(1, 1)
-	f.later(24, 2)
+func TestNextRunFollowsNewZoneRules(t *testing.T) {
+	for _, c := range []struct{ name, cron, ran, stored, want string }{
+		{"same rules", "0 7 * * MON", "", "2027-01-11 07:00", "2027-01-11 07:00"},
+		{"clocks ahead", "0 7 * * MON", "", "2027-01-11 08:00", "2027-01-11 07:00"},
+		{"clocks back", "0 7 * * MON", "", "2027-01-11 06:00", "2027-01-11 07:00"},
+		{"half an hour", "0 7 * * MON", "", "2027-01-11 07:30", "2027-01-11 07:00"},
+		{"across midnight", "0 0 1 * *", "", "2027-01-31 23:00", "2027-02-01 00:00"},
+		{"an hour before half an hour", "0,30 7 * * *", "", "2027-01-11 08:00", "2027-01-11 07:00"},
+		{"first of two", "0 7,9 * * *", "2027-01-10 10:00", "2027-01-11 08:00", "2027-01-11 07:00"},
+		{"second of two", "0 7,9 * * *", "2027-01-11 06:00", "2027-01-11 08:00", "2027-01-11 09:00"},
+		{"skipped by the clocks", "30 1,2 * * *", "2027-03-28 01:30", "2027-03-28 03:30", "2027-03-28 03:30"},
+		{"no time is near", "0 7 * * MON", "", "2027-01-12 07:00", "2027-01-12 07:00"},
+		{"paused", "0 2 * * *", "", "", ""},
+	} {
+		zone, err := tz.Load("Europe/Berlin")
+		if err != nil {
+			t.Fatal(err)
+		}
+		milliseconds := func(text string) int64 {
+			if text == "" {
+				return 0
+			}
+			at, err := time.ParseInLocation("2006-01-02 15:04", text, zone)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return at.UnixMilli()
+		}
+
+		s := Schedule{Cron: c.cron, Zone: zone.String(), Due: milliseconds(c.stored), Ran: milliseconds(c.ran)}
+		if got := NextRun(s); got != milliseconds(c.want) {
+			t.Errorf("%s: got %v, want %q", c.name, s.InZone(got), c.want)
+		}
+	}
+}
+
+func TestTimeOfOtherZoneRulesIsMailedOnceAtTheNewTime(t *testing.T) {
+	for name, shift := range map[string]time.Duration{"stored early": -time.Hour, "stored late": time.Hour} {
+		// It is 12:00, and the query is due at 14:00.
+		start := func(t *testing.T) *fixture {
+			f := newFixture(t)
+			f.schedule.Cron = "0 14 * * *"
+			f.Must(f.service.Set(t.Context(), f.schedule, "", false))
+
+			stored, err := f.Schedules.Get(t.Context(), f.schedule.Key)
+			f.Must(err)
+			stored.Due += shift.Milliseconds()
+			f.Must(f.Schedules.Set(t.Context(), stored))
+			return f
+		}
+
+		t.Run(name, func(t *testing.T) {
+			f := start(t)
+			f.later(1, 0)
+			f.Must(f.service.RunDue(t.Context(), f.later(1, 1)[0])) // as a leader with the other rules would
+			f.later(1, 1)
+			f.later(22, 1)
+			f.later(1, 2)
+		})
+
+		t.Run(name+" and missed", func(t *testing.T) {
+			f := start(t)
+			f.later(9, 1)
+			f.later(16, 1)
+			f.later(1, 2)
+		})
+	}
 }
 
 func TestQueryOnMailKeepsItsDialect(t *testing.T) {

@@ -1,6 +1,7 @@
 package querymail
 
 import (
+	"slices"
 	"bytes"
 	"cmp"
 	"context"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/tz"
 	"trivet/internal/feature/querymail/state"
 	"trivet/internal/mail/submit"
 	"trivet/internal/storage/question"
@@ -26,6 +28,20 @@ func (s *Service) RunNow(ctx context.Context, in state.Schedule) error {
 	return explain(s.send(ctx, in, state.Run{Key: in.Key}))
 }
 
+// Due returns the schedules that are due, the longest waiting first. That includes those that last
+// ran more than a day in the future, when a clock was wrong.
+func (s *Service) Due(ctx context.Context) ([]Schedule, error) {
+	now := s.Now()
+	wrongClock := now.Add(24 * time.Hour)
+	all, err := s.Store.Schedules.Active(ctx, now.Add(tz.LargestChange), wrongClock)
+	if err != nil {
+		return nil, err
+	}
+
+	waits := func(in Schedule) bool { return NextRun(in) > now.UnixMilli() && in.Ran <= wrongClock.UnixMilli() }
+	return slices.DeleteFunc(all, waits), nil
+}
+
 // RunDue mails a query that is due, or tells its owner why not. Times that were missed make one run
 // together. After an error the schedule is still due.
 func (s *Service) RunDue(ctx context.Context, in state.Schedule) error {
@@ -34,17 +50,13 @@ func (s *Service) RunDue(ctx context.Context, in state.Schedule) error {
 	run := state.Run{Key: in.Key, Due: in.Due}
 	if err == nil {
 		run.Next = following.UnixMilli()
-		if isEarly(in, following) {
-			following, _ = next(in.Cron, in.Zone, following) // it has just worked
-			run.Next = following.UnixMilli()
-		}
 		err = explain(s.send(ctx, in, run))
 	}
 	switch kind := storage.KindOf(err); {
 	case err == nil, kind == storage.KindExists:
 		return nil
 	case ctx.Err() != nil, kind == storage.KindUnknown, kind == storage.KindNoQuorum,
-		kind == storage.KindUnavailable && now.Sub(time.UnixMilli(in.Due)) < retryTime:
+		kind == storage.KindUnavailable && now.Sub(time.UnixMilli(NextRun(in))) < retryTime:
 		return err
 	}
 	const day = 24 * time.Hour

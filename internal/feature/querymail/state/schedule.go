@@ -72,11 +72,12 @@ func (s *Store) List(ctx context.Context, account int64) ([]Schedule, error) {
 	return s.where(ctx, "? IN (0, account_id) ORDER BY a.address, database, s.name", account)
 }
 
-// Due returns the schedules that are due, the longest waiting first. That includes those that last
-// ran more than a day in the future, when a clock was wrong.
-func (s *Store) Due(ctx context.Context) ([]Schedule, error) {
-	return s.where(ctx, "due AND (due <= ?1 OR ran > ?1 + 86400000) AND NOT a.disabled AND NOT detached "+
-		"ORDER BY due", s.engine.Now().UnixMilli())
+
+// Active returns the schedules that can run, and whose Due is not after dueBy or whose last run was after
+// ranAfter. They are ordered by Due.
+func (s *Store) Active(ctx context.Context, dueBy, ranAfter time.Time) ([]Schedule, error) {
+	return s.where(ctx, "due AND (due <= ? OR ran > ?) AND NOT a.disabled AND NOT detached ORDER BY due",
+		dueBy.UnixMilli(), ranAfter.UnixMilli())
 }
 
 func (s *Store) where(ctx context.Context, condition string, args ...any) ([]Schedule, error) {
