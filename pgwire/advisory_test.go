@@ -13,7 +13,7 @@ import (
 
 // fakeLeaseStore gives one answer to all renewals.
 type fakeLeaseStore struct {
-	Databases
+	*storage.Store // nil
 	answer   error
 	renewals atomic.Int64
 	released bool

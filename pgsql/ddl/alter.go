@@ -139,7 +139,7 @@ func (a alteration) dropColumn(c *schema.Column, cascade bool) {
 		}
 	}
 	a.notes().SetComment(a.t.Name, c.Name, "")
-	if !a.large() {
+	if !a.db.Large() {
 		a.natively("DROP COLUMN " + syntax.QuoteName(c.Name))
 		return
 	}

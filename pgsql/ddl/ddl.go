@@ -15,8 +15,7 @@ import (
 
 // Database is the client's session, in which the statement runs.
 type Database interface {
-	// Schema returns the current schema.
-	Schema() (*schema.Schema, error)
+	pgddl.Session
 	// Begin starts a transaction unless one is open. The caller of Run ends it.
 	Begin() error
 	// Exec runs a step. It fails if the schema has changed since Schema last returned it.
@@ -27,13 +26,13 @@ type Database interface {
 	Zone() *time.Location
 	// Warn sends a warning to the client.
 	Warn(message string)
-}
-
-// keySwitch is a [Database] that supports PRAGMA foreign_keys.
-type keySwitch interface {
+	// ChecksBodies reports the setting check_function_bodies. Dumps turn it off, since they create functions
+	// before tables.
+	ChecksBodies() bool
 	// ForeignKeysOff reports whether DROP TABLE leaves the rows and keys of other tables alone.
 	ForeignKeysOff() bool
 }
+
 
 // Step is one statement in SQLite's dialect.
 type Step struct {
@@ -189,9 +188,5 @@ func (m *migration) block() {
 // pending steps first.
 func (m *migration) session() pgddl.Session {
 	m.flush()
-	s, ok := m.db.(pgddl.Session)
-	if !ok {
-		refuse("this statement in this place", "send it by itself")
-	}
-	return s
+	return m.db
 }

@@ -82,8 +82,7 @@ func (m *migration) detach(o *schema.Object) (released bool) {
 		m.dropViews(t, map[string]bool{})
 	}
 	if t != nil && m.Object == "TABLE" {
-		keys, _ := m.db.(keySwitch)
-		replaced := keys != nil && keys.ForeignKeysOff()
+		replaced := m.db.ForeignKeysOff()
 		if released = m.Cascade || !replaced && (t.Strict || len(m.Names) > 1); released {
 			m.release(t, "", m.Cascade)
 		}
@@ -139,7 +138,7 @@ func (m *migration) empty(t *schema.Table, seen map[string]bool) {
 	}
 	if triggers := slices.ContainsFunc(t.Dependents, func(o schema.Object) bool {
 		return o.Kind == "trigger"
-	}); m.large() && !triggers {
+	}); m.db.Large() && !triggers {
 		m.unchecked("DELETE FROM " + syntax.QuoteName(t.Name)) // this frees pages without writing them
 	} else {
 		m.exec("DELETE FROM " + syntax.QuoteName(t.Name))

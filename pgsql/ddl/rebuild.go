@@ -20,15 +20,10 @@ func (a alteration) save(values map[string]string) {
 	a.checkReferences(a.t.Name)
 }
 
-// large reports whether the statement has already exceeded the limits of a transaction.
-func (m *migration) large() bool {
-	db, ok := m.db.(altertable.Database)
-	return ok && db.Large()
-}
 
 // createIndex runs CREATE INDEX.
 func (m *migration) createIndex(sql string) {
-	if !m.large() {
+	if !m.db.Large() {
 		m.exec(sql)
 		return
 	}

@@ -280,16 +280,13 @@ func (c routineChange) checkRoutine(r *routine.Routine, body syntax.Token) {
 		err = routine.InBody(e, body)
 	}
 	pgsql.Abort(err)
-	if db, ok := c.db.(bodyChecker); ok && db.ChecksBodies() {
+	if c.db.ChecksBodies() {
 		env := c.session().Env()
 		env.Schema = c.schema()
 		pgsql.Abort(plpgsql.CheckNames(r, env))
 	}
 }
 
-// bodyChecker is a [Database] that has the setting check_function_bodies. Dumps turn it off, since
-// they create functions before tables.
-type bodyChecker interface{ ChecksBodies() bool }
 
 func (c routineChange) checkReplacement(old, r *routine.Routine) {
 	refusal := &pgsql.Error{State: "42P13", Hint: "drop " + old.Key() + " first"}

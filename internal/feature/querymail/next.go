@@ -8,7 +8,6 @@ import (
 	"github.com/robfig/cron/v3"
 
 	"trivet/internal/base/tz"
-	"trivet/internal/feature/querymail/state"
 )
 
 // everyHour has the bits of a cron schedule that runs in all hours.
@@ -38,7 +37,6 @@ func next(expression, zoneName string, now time.Time) (time.Time, error) {
 	}
 	return at, nil
 }
-
 
 // ruleShifts are the amounts by which new rules may move the clocks of a zone, the likeliest first.
 var ruleShifts = []time.Duration{time.Hour, 2 * time.Hour, 30 * time.Minute, tz.LargestChange, 15 * time.Minute, 45 * time.Minute}
