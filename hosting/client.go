@@ -25,7 +25,7 @@ func (t *table) client(r *http.Request) (_ netip.Addr, scheme string) {
 	return clients.Of(r, t.proxies).Address, scheme
 }
 
-// Clients returns the check of HTTP clients. It is for Trivet's own packages, and may change.
+// Clients returns the check of HTTP clients.
 func (s *Server) Clients() *clients.Checker { return &s.checker }
 
 func (s *Server) trustedProxies(ctx context.Context) egress.Networks { return s.table(ctx).proxies }

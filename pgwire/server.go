@@ -68,13 +68,13 @@ type Config struct {
 	MaxConnections int    // 0: [MaxConnections]; negative: any number
 	MaxPerUser     int    // 0: [MaxPerUser]; negative: any number
 	SpoolDir       string // for rows that clients fetch in pieces; empty: the system's
-	// Disk is the budget for those rows, and may be nil. It is for Trivet's own packages, and may change.
+	// Disk is the budget for those rows, and may be nil.
 	Disk *spill.Disk
 	// Node, if set, says whether clients should write here. While it returns an error, the server
 	// describes itself as a standby. It must not block.
 	Node interface{ Serving() error }
 	// Follows, if set, reports whether another node is the leader. Pipelined statements then travel there
-	// together. It must not block. It is for Trivet's own packages, and may change.
+	// together. It must not block.
 	Follows func() bool
 }
 

@@ -30,7 +30,7 @@ type Verification struct {
 	Time    time.Duration // 0: DefaultVerifyTime
 	Limit   int           // concurrent checks; 0: DefaultVerifying
 
-	// Outage, if set, keeps a failure of the DNS from lifting DMARC. It is for Trivet's own packages.
+	// Outage, if set, keeps a failure of the DNS from lifting DMARC.
 	Outage Outage
 }
 

@@ -38,7 +38,7 @@ type Message struct {
 	// Trial marks a dry run. Checks record nothing, and contact no service that would.
 	Trial bool
 
-	// Envelope is nil unless the message has one. It is for Trivet's own packages, and may change.
+	// Envelope is nil unless the message has one.
 	Envelope interface {
 		// Reached returns, for each address that the sender has written, the Recipients that it leads to.
 		Reached() [][]Recipient

@@ -110,43 +110,43 @@ type Store struct {
 	Identities  *identity.Store
 	Archive     *archive.Store
 	Erasures    *erasure.Store
-	// MailIndex lists mail across mailboxes. It is for Trivet's own packages, and may change.
+	// MailIndex lists mail across mailboxes.
 	MailIndex   *mailindex.Index
 	Revocations *directory.Revocations
-	// Fetching holds the accounts that mail is fetched from. It is for Trivet's own packages too.
+	// Fetching holds the accounts that mail is fetched from.
 	Fetching *fetchstate.Store
 	// Webhooks and Schedules hold webhooks and scheduled queries, likewise.
 	Webhooks  *hookstate.Store
 	Schedules *schedulestate.Store
-	// Uploads holds the files that JMAP clients upload. It is for Trivet's own packages too.
+	// Uploads holds the files that JMAP clients upload.
 	Uploads *upload.Store
-	// Submissions records what JMAP clients send. It is for Trivet's own packages too.
+	// Submissions records what JMAP clients send.
 	Submissions *submissions.Store
-	// SQLMail connects mail and databases. It is for Trivet's own packages too.
+	// SQLMail connects mail and databases.
 	SQLMail *sqlmailstate.Store
-	// Sieve holds the accounts' Sieve scripts. It is for Trivet's own packages too.
+	// Sieve holds the accounts' Sieve scripts.
 	Sieve *scripts.Store
-	// JMAPPush holds JMAP's push subscriptions. It is for Trivet's own packages too.
+	// JMAPPush holds JMAP's push subscriptions.
 	JMAPPush *subscription.Store
-	// Removals restores removed accounts, domains and sites. It is for Trivet's own packages too.
+	// Removals restores removed accounts, domains and sites.
 	Removals *removal.Store
-	// Tier keeps the bodies of old mail off the nodes. It is for Trivet's own packages too.
+	// Tier keeps the bodies of old mail off the nodes.
 	Tier *tier.Store
-	// Gate says whether the cluster is a copy or a trial. It is for Trivet's own packages too.
+	// Gate says whether the cluster is a copy or a trial.
 	Gate *gatestate.Store
-	// Corrections holds the senders that users have allowed or blocked. It is for Trivet's own packages too.
+	// Corrections holds the senders that users have allowed or blocked.
 	Corrections *correctionstate.Store
-	// Levels holds the feature levels of stored programs. It is for Trivet's own packages too.
+	// Levels holds the feature levels of stored programs.
 	Levels *level.Store
-	// Assistants holds the calls of assistants. It is for Trivet's own packages too.
+	// Assistants holds the calls of assistants.
 	Assistants *assistantstate.Store
-	// PasswordLinks holds invitations, and Masks masked addresses. They are for Trivet's own packages too.
+	// PasswordLinks holds invitations, and Masks masked addresses.
 	PasswordLinks *invitationstate.Store
 	Masks         directory.Masks
 	// ImportedPasswords holds other servers' password hashes, and Mirror opens an account for a mirror. Likewise.
 	ImportedPasswords directory.ImportedPasswords
 	Mirror            func(account int64) mirror.Target
-	// Challenged lists and releases challenged mail. It is for Trivet's own packages too.
+	// Challenged lists and releases challenged mail.
 	Challenged *challengestate.Store
 	// MayExpire reports whether data may be deleted because of its age.
 	MayExpire func() bool

@@ -75,7 +75,7 @@ type Config struct {
 	// Forwarded, if set, replaces the request of a trusted proxy by that of its client. It applies to
 	// all requests but those for sites.
 	Forwarded func(*http.Request) *http.Request
-	// Clients, if set, checks the same requests. It is for Trivet's own packages, and may change.
+	// Clients, if set, checks the same requests.
 	Clients *clients.Checker
 
 	// Store keeps the sessions. If nil, no pages are served.

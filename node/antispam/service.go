@@ -23,7 +23,6 @@ type Service struct {
 
 	Filter  *spam.Filter // judges mail from outside
 	Senders *Senders
-	// Challenged is for Trivet's own packages, and may change.
 	Challenged *challenge.Service
 	signatures signatures
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // TryAll starts the application of each environment in the sandbox, cut off from data and the network,
-// and reports those that fail. It needs no running node. It is for Trivet's own packages, and may change.
+// and reports those that fail. It needs no running node.
 func TryAll(ctx context.Context, store *storage.Store, report func(site, environment string, problem error)) error {
 	catalogue, err := store.Sites.Catalogue(ctx)
 	if err != nil {

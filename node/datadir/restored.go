@@ -8,7 +8,6 @@ import (
 const restoredLevelName = "restored-level"
 
 // SetRestoredLevel records the feature level of the backup that the directory was restored from.
-// It and [Dir.RestoredLevel] are for Trivet's own packages, and may change.
 func (d Dir) SetRestoredLevel(level int) error {
 	return WriteFile(d.Path(restoredLevelName), []byte(strconv.Itoa(level)))
 }

@@ -24,7 +24,7 @@ type Directory struct {
 	}
 	// Calendars, if not nil, ends the meetings of a removed account.
 	Calendars *groupware.Service
-	// Invitations makes the links of new accounts. It is for Trivet's own packages.
+	// Invitations makes the links of new accounts.
 	Invitations *invitation.Service
 
 	zones *zone.Zones

@@ -50,8 +50,7 @@ func (d *Directory) workingForms(ctx context.Context) (all []liveForm, _ error) 
 	return all, nil
 }
 
-// FormsFor returns the forms whose mail reaches an account, even if that only forwards it. It is for Trivet's
-// own packages, and may change.
+// FormsFor returns the forms whose mail reaches an account, even if that only forwards it.
 func (d *Directory) FormsFor(ctx context.Context, account int64) (all []feature.Dependent, _ error) {
 	forms, err := d.workingForms(ctx)
 	if err != nil {

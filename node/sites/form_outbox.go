@@ -15,8 +15,7 @@ import (
 	"trivet/storage"
 )
 
-// NewOutbox returns the service for cfg, through which forms then send their mail. It is for Trivet's
-// own packages, and may change.
+// NewOutbox returns the service for cfg, through which forms then send their mail.
 func NewOutbox(s *Service, cfg sqlmail.Config) *sqlmail.Service {
 	cfg.PrepareForm = s.forms.prepareRow
 	cfg.Notify = s.forms.outbound.Notify

@@ -39,7 +39,7 @@ type Challenge struct {
 	Monitor  bool     // challenge nobody
 	Observer Observer // may be nil
 
-	// Mail may be nil. It is for Trivet's own packages, and may change.
+	// Mail may be nil.
 	Mail interface {
 		IsReply(ctx context.Context, m *spam.Message, account int64) (bool, error)
 		HasCopyFrom(ctx context.Context, sender string, account int64) (bool, error)
@@ -91,7 +91,7 @@ func (c *Challenge) Review(ctx context.Context, m *spam.Message, verdicts []spam
 }
 
 // ReviewUnscored challenges nobody, but recognises the retry of a message that was challenged while the filter
-// was on. It is for Trivet's own packages, and may change.
+// was on.
 func (c *Challenge) ReviewUnscored(ctx context.Context, m *spam.Message, verdicts []spam.Verdict) error {
 	passive := *c
 	passive.Monitor = true

@@ -17,8 +17,7 @@ type stage struct {
 	written []uint32 // page numbers
 }
 
-// Staged returns the key of the upload whose parts the file has written ahead, or "". Like the other
-// methods for parts, it is for Trivet's own packages and may change.
+// Staged returns the key of the upload whose parts the file has written ahead, or "".
 func (f *File) Staged() string { return f.stage.key }
 
 // stageStep is the most parts that one call of Stage writes. It exceeds 1, so that a node that has

@@ -76,8 +76,7 @@ type Statement struct {
 	// arrived together share one call of [Session.Before].
 	Arrival uint64 `cbor:"-"`
 	// Following has the statements that the caller will run next in the same transaction, unless it calls
-	// [Session.Fail]. They may travel to the leader with this one; see [Outcome.Ahead]. It is for Trivet's own
-	// packages, and may change.
+	// [Session.Fail]. They may travel to the leader with this one; see [Outcome.Ahead].
 	Following []Statement `cbor:"-"`
 
 	knownVerb string // set by the session, so that the text is scanned once

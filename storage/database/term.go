@@ -20,11 +20,10 @@ const (
 
 var errDeposed = fail(stateDeposed, "", "this node is no longer the leader")
 
-// SetCluster connects the databases to their node's cluster. It is for Trivet's own packages, and may
-// change.
+// SetCluster connects the databases to their node's cluster.
 func (e *Engine) SetCluster(c sqlhook.Cluster) { e.cluster.Store(&c) }
 
-// Cluster returns what [Engine.SetCluster] has set. It is for Trivet's own packages, and may change.
+// Cluster returns what [Engine.SetCluster] has set.
 func (e *Engine) Cluster() sqlhook.Cluster {
 	if c := e.cluster.Load(); c != nil {
 		return *c
@@ -59,8 +58,7 @@ func (c *commits) begin() (end func()) {
 	}
 }
 
-// FinishCommits waits for the commits that are under way now, or until ctx ends. It is for Trivet's own
-// packages, and may change.
+// FinishCommits waits for the commits that are under way now, or until ctx ends.
 func (e *Engine) FinishCommits(ctx context.Context) {
 	var open []chan struct{}
 	for done := range e.commits.open.Range {

@@ -37,10 +37,9 @@ type Outcome struct {
 	Version      uint64          `cbor:"5,keyasint,omitempty"`
 	Warning      string          `cbor:"6,keyasint,omitempty"` // describes a side effect that the client may not expect
 	Report       *sqlfunc.Report `cbor:"7,keyasint,omitempty"` // the effects of functions on the session; may be nil
-	Tally        *sqlhook.Tally  `cbor:"8,keyasint,omitempty"` // the changes by table, or nil; for Trivet's own packages
+	Tally        *sqlhook.Tally  `cbor:"8,keyasint,omitempty"` // the changes by table, or nil
 	Text         string          `cbor:"-"`                    // of the statement
-	// Ahead is how many of [Statement.Following] the leader has executed, and the caller has yet to run. It is
-	// for Trivet's own packages, and may change.
+	// Ahead is how many of [Statement.Following] the leader has executed, and the caller has yet to run.
 	Ahead int `cbor:"-"`
 }
 

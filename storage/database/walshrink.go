@@ -58,7 +58,7 @@ func (w *walState) awaitDrain(ctx context.Context, keepsSnapshot bool) {
 }
 
 // Checkpointed must be called after each attempt to empty a long WAL, by one goroutine. If readers have
-// prevented that, it starts a drain. It is for Trivet's own packages, and may change.
+// prevented that, it starts a drain.
 func (d *Database) Checkpointed() {
 	if current := d.wal.drain.Load(); current != nil {
 		select {

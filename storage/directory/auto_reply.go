@@ -10,8 +10,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// AutoReply is a [Vacation] that keeps its texts while it is turned off. It is for Trivet's own
-// packages, and may change.
+// AutoReply is a [Vacation] that keeps its texts while it is turned off.
 type AutoReply struct {
 	Vacation
 	Enabled       bool

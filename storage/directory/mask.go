@@ -30,7 +30,7 @@ var (
 	kindSetMask = engine.Declare(&commands, 1122, applySetMask).Since(maskLevel).Changing(Changed)
 )
 
-// Masks stores masked addresses. It is for Trivet's own packages, and may change.
+// Masks stores masked addresses.
 type Masks struct{ engine *engine.Engine }
 
 // NewMasks returns the Masks of a directory.

@@ -28,7 +28,7 @@ type Recipient struct {
 	Missing []string
 	// Shared is the address itself, or one of Remote, if that is on a server which shares its domain.
 	Shared string `json:"-"`
-	// Route says how the address leads to all of these. It is for Trivet's own packages, and may change.
+	// Route says how the address leads to all of these.
 	Route route.Route `json:"-"`
 }
 
@@ -37,8 +37,7 @@ func (r Recipient) Known() bool {
 	return len(r.Accounts) > 0 || len(r.Remote) > 0 || len(r.Groups) > 0
 }
 
-// Destinations returns all mailboxes and remote addresses that get the mail, also through groups. It is for
-// Trivet's own packages, and may change.
+// Destinations returns all mailboxes and remote addresses that get the mail, also through groups.
 func (r Recipient) Destinations() (accounts []Account, remote []string) {
 	accounts, remote = slices.Clone(r.Accounts), slices.Clone(r.Remote)
 	for _, g := range r.Groups {
@@ -78,8 +77,7 @@ func (s *Store) Resolve(ctx context.Context, address string) (Recipient, error) 
 	return r, err
 }
 
-// ResolveAvoiding is [Store.Resolve] for a canonical address, and a message that some groups refuse. It is
-// for Trivet's own packages, and may change.
+// ResolveAvoiding is [Store.Resolve] for a canonical address, and a message that some groups refuse.
 func (s *Store) ResolveAvoiding(ctx context.Context, address string, closed []string) (Recipient, error) {
 	var r Recipient
 	err := s.engine.Read(ctx, func(c *engine.Conn) (err error) {

@@ -31,8 +31,7 @@ const (
 	readersTimeout = 200 * time.Millisecond
 )
 
-// RequestCheckpoint makes the next checkpoint start now, and does not wait for it. It is for Trivet's own
-// packages, and may change.
+// RequestCheckpoint makes the next checkpoint start now, and does not wait for it.
 func (e *Engine) RequestCheckpoint() { e.machine.wakeCheckpointer() }
 
 func (m *Machine) wakeCheckpointer() {

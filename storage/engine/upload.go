@@ -59,7 +59,6 @@ func (e *Engine) missingParts(ctx context.Context, records []Record) (parts []co
 
 // SendParts calls send to propose each of count parts, as fast as the cluster takes them
 // without delaying other writes. It stops at the first error, and returns after all calls.
-// It is for Trivet's own packages, and may change.
 func (e *Engine) SendParts(ctx context.Context, count int, send func(ctx context.Context, n int) error) error {
 	return e.flow.Send(ctx, count, e.machine.smallEntries.Load, send)
 }

@@ -86,8 +86,7 @@ func (r *TrailRow) custody(isBounce bool) Custody {
 	return custody
 }
 
-// StoredCopy returns the content that an account has got of the message with a trace, or 0. It is for
-// Trivet's own packages, and may change.
+// StoredCopy returns the content that an account has got of the message with a trace, or 0.
 func (s *Store) StoredCopy(ctx context.Context, trace string, account int64) (int64, error) {
 	ids, err := engine.List(ctx, s.engine, `SELECT a.message_id FROM trail t JOIN trail_account a ON a.trail = t.id
 		WHERE t.name = ? AND a.account_id = ? ORDER BY t.id`, engine.FirstInteger, trace, account)

@@ -12,8 +12,6 @@ import (
 	"trivet/storage/spam"
 )
 
-// The methods in this file are for Trivet's own packages, and may change.
-
 // HeldChanged signals one receiver when a copy has been held, rescued or deleted, or a keeper has a new note.
 func (s *Store) HeldChanged() <-chan struct{} { return s.held.Changed() }
 

@@ -37,7 +37,7 @@ type noteForKeepers struct {
 }
 
 // NoteForKeepers adds to the next notices of some accounts, in place of some reports. A retry with the same id
-// adds nothing. Like Arrival, it is for Trivet's own packages, and may change.
+// adds nothing.
 func (s *Store) NoteForKeepers(ctx context.Context, id [32]byte, notes []keeper.Note, reports []QueueReport) error {
 	b := noteForKeepers{Notes: notes}
 	for _, r := range reports {

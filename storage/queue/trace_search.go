@@ -24,7 +24,7 @@ const (
 )
 
 // SearchTraces returns the newest accepted and refused messages that match q, with their outcomes,
-// as far as the viewer of q may see them. It is for Trivet's own packages, and may change.
+// as far as the viewer of q may see them.
 func (s *Store) SearchTraces(ctx context.Context, q mailtrace.Query) ([]Traced, error) {
 	if len(q.Text) > maxQueryBytes {
 		return nil, engine.Fail("trace", engine.KindInvalid,

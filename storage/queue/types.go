@@ -76,8 +76,7 @@ type Outbound struct {
 	Account    int64     // submitter; 0 for forwarded or generated mail
 	NotBefore  time.Time // earliest first attempt; zero means now
 	Recipients []OutboundRecipient
-	// OwnReturnPath gives other servers a subaddress of Sender that names the trace. It is for Trivet's
-	// own packages, and may change.
+	// OwnReturnPath gives other servers a subaddress of Sender that names the trace.
 	OwnReturnPath bool
 
 	kept bool // see [Overflow]
@@ -93,11 +92,10 @@ type OutboundRecipient struct {
 	Delivered bool
 	// For is the local address that forwards a submitted message to this recipient, if any.
 	For string
-	// Hold, unless it is zero, keeps the copy from being queued. It is for Trivet's own packages, and may change.
+	// Hold, unless it is zero, keeps the copy from being queued.
 	Hold held.Hold
 	// Refusal, unless it is empty, is the SMTP reply with which the recipient has already failed: the queue
-	// only reports that. Junk says that a copy which is kept after a failure belongs in Junk. Both are for
-	// Trivet's own packages, and may change.
+	// only reports that. Junk says that a copy which is kept after a failure belongs in Junk.
 	Refusal string
 	Junk    bool
 }
@@ -239,7 +237,7 @@ type QueueResult struct {
 	// Doubtful reports that the connection broke after the whole message was sent but before the
 	// reply, so the remote server may have accepted it.
 	Doubtful bool `cbor:"9,keyasint,omitempty"`
-	// Command and Verdict describe a permanent refusal. They are for Trivet's own packages.
+	// Command and Verdict describe a permanent refusal.
 	Command bounce.Command `cbor:"10,keyasint,omitempty"`
 	Verdict bounce.Verdict `cbor:"11,keyasint,omitempty"`
 }

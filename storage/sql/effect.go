@@ -49,8 +49,7 @@ type (
 	}
 )
 
-// Committed tells an [engine.Cache] that a database has changed. It is for Trivet's own packages, and
-// may change.
+// Committed tells an [engine.Cache] that a database has changed.
 type Committed struct{ ID int64 }
 
 // applyChangeDatabase applies an effect if the database still has the version that it was computed

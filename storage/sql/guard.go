@@ -3,7 +3,6 @@ package sql
 import "trivet/internal/storage/sqlhook"
 
 // SetSQLGuards sets the function that returns the guarded tables of a database. Each write calls it.
-// It is for Trivet's own packages, and may change.
 func (s *Store) SetSQLGuards(f func(database int64) ([]sqlhook.Guard, error)) { s.guards.Store(&f) }
 
 // Guards returns the guarded tables of the database.

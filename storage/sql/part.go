@@ -128,7 +128,7 @@ func New(e *engine.Engine, cfg Config) *Store {
 	return s
 }
 
-// SQLEngine returns the engine that executes statements. It is for Trivet's own packages, and may change.
+// SQLEngine returns the engine that executes statements.
 func (s *Store) SQLEngine() *database.Engine { return s.executor }
 
 // From eraseGrantedLevel on, erasure includes the dropped databases that an account owns by a grant.

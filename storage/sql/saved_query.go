@@ -142,7 +142,7 @@ func applySaveQuery(t *engine.Tx, b saveQuery) (any, error) {
 	return nil, err
 }
 
-// QueryRemoved is emitted when a saved query is deleted. It is for Trivet's own packages, and may change.
+// QueryRemoved is emitted when a saved query is deleted.
 type QueryRemoved removeSavedQuery
 
 func applyRemoveSavedQuery(t *engine.Tx, b removeSavedQuery) (any, error) {

@@ -13,7 +13,7 @@ import (
 const partsPerCheck = 64
 
 // SetSQLDisks sets the bytes that SQL leaves free on each node, and the function that
-// returns the free bytes of the reachable nodes by name. It is for Trivet's own packages, and may change.
+// returns the free bytes of the reachable nodes by name.
 func (s *Store) SetSQLDisks(reserve int64, free func(context.Context) map[string]int64) {
 	s.executor.Disk.SetReserve(reserve)
 	s.executor.Disk.Nodes = func() map[string]int64 { return free(context.Background()) }

@@ -122,7 +122,7 @@ func (c *Console) draw(ctx context.Context, v *web.Visit, to *panel, s *schema) 
 }
 
 // RunSaved sends all rows of a saved query to sink, with the parameters, filters and order that it
-// was saved with. It is for Trivet's own packages, and may change.
+// was saved with.
 func RunSaved(ctx context.Context, session storage.SQLSession, q storage.TeamQuery, sink storage.SQLSink) error {
 	a := execution{query: savedQuery("", q), session: session}
 	a.postgreSQL = dialect.Translates(session)

@@ -27,8 +27,7 @@ type scheduler interface {
 	Set(ctx context.Context, in schedules.Schedule, sql string, paused bool) error
 }
 
-// ScheduleBy lets the console bring back the schedule of a removed query. It is for Trivet's own packages,
-// and may change.
+// ScheduleBy lets the console bring back the schedule of a removed query.
 func (c *Console) ScheduleBy(s scheduler) { c.scheduler = s }
 
 // offer is a notice with a button that saves a query.

@@ -57,7 +57,7 @@ type Config struct {
 	// Barrier waits until this node has applied every acknowledged write, because the browser and
 	// the client program may talk to different nodes.
 	Barrier func(context.Context) error
-	// Assistants, if set, lets assistants sign in. It is for Trivet's own packages, and may change.
+	// Assistants, if set, lets assistants sign in.
 	Assistants chooser
 }
 

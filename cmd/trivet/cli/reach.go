@@ -12,7 +12,7 @@ import (
 )
 
 // CollectReach returns a context whose operations report the addresses that now reach other people. With
-// --json, they become the key reach of the result. It is for Trivet's own packages, and may change.
+// --json, they become the key reach of the result.
 func (c *Invocation) CollectReach(ctx context.Context) context.Context {
 	return route.Collect(ctx, &c.reach)
 }
@@ -30,7 +30,7 @@ func (c *Invocation) withReach(v any) any {
 }
 
 // PrintReach prints what [Invocation.CollectReach] has collected to standard error, so that scripts find the
-// usual output. It is for Trivet's own packages, and may change.
+// usual output.
 func (c *Invocation) PrintReach() {
 	for _, change := range c.reach {
 		line := change.Address + " now reaches " + someOf(change.Readers)
