@@ -11,6 +11,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/mail/recorded"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/internal/mail/submit"
 	"trivet/spam"
 	"trivet/spf/dmarc"
@@ -137,6 +138,14 @@ type Store interface {
 		ctx context.Context, account int64, envelope func() (*message.Envelope, error),
 	) (string, error)
 	Account(ctx context.Context, id int64) (storage.Account, error)
+	// Preferences gives the language of an account's notices.
+	Preferences(ctx context.Context, account int64) (map[string]string, error)
+	// MailDelegators lists the colleagues for whom an account may send.
+	MailDelegators(ctx context.Context, delegate int64) ([]storage.Colleague, error)
+	// SpamChoiceOf says whether an account challenges senders.
+	SpamChoiceOf(ctx context.Context, account int64) (storage.SpamChoice, error)
+	// Scripts runs the recipients' rules and Sieve scripts.
+	Scripts() *scripts.Store
 }
 
 // Judge is a spam filter, such as [spam.Filter]. It returns one verdict for each recipient, in

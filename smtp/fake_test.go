@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/storage/message"
 )
@@ -168,6 +169,18 @@ func (f *fakeStore) Account(context.Context, int64) (storage.Account, error) {
 func (f *fakeStore) Answered(context.Context, int64, string, time.Time) (bool, error) {
 	return true, nil
 }
+
+func (f *fakeStore) Preferences(context.Context, int64) (map[string]string, error) { return nil, nil }
+
+func (f *fakeStore) MailDelegators(context.Context, int64) ([]storage.Colleague, error) {
+	return nil, nil
+}
+
+func (f *fakeStore) SpamChoiceOf(context.Context, int64) (storage.SpamChoice, error) {
+	return storage.SpamChoice{Challenge: storage.ChallengeOff}, nil
+}
+
+func (f *fakeStore) Scripts() *scripts.Store { return nil }
 
 func (f *fakeStore) delivered() []fakeMessage {
 	f.mu.Lock()

@@ -6,8 +6,6 @@ import (
 	gosmtp "github.com/emersion/go-smtp"
 
 	"trivet/internal/mail/envelope"
-	"trivet/internal/mail/notice"
-	"trivet/internal/mail/sieve/scripts"
 	"trivet/internal/mail/submit"
 	"trivet/spf/dkim"
 	"trivet/storage"
@@ -38,7 +36,7 @@ func (c *Config) submitConfig() submit.Config {
 		Hostname: c.Hostname, Node: c.Node, Store: c.Store, Logger: c.Logger, Clock: c.Clock,
 		SpoolDir: c.SpoolDir, RevealClient: c.TellClient, SRSKey: c.SRSKey, Resolver: c.Resolver,
 		UnsubscribeLinks: c.LeaveByLink, Healthy: c.Healthy, AskShared: c.AskShared, Scanner: c.Scanner,
-		Policy: c.Policy,
+		Policy: c.Policy, Preferences: c.Store, Scripts: c.Store.Scripts(), Delegators: c.Store.MailDelegators,
 		Limits: submit.Limits{
 			MessageBytes: c.Limits.MaxMessageBytes, HeaderBytes: c.Limits.MaxHeaderBytes,
 			LineBytes: c.Limits.MaxTextLine, Hops: c.Limits.MaxReceived,
@@ -47,9 +45,6 @@ func (c *Config) submitConfig() submit.Config {
 		},
 	}
 
-	if store, ok := c.Store.(delegatingStore); ok {
-		out.Delegators = store.MailDelegators
-	}
 	if c.Secondary != nil {
 		out.BackupMX = c.Secondary.backupMX
 	}
@@ -62,12 +57,6 @@ func (c *Config) submitConfig() submit.Config {
 			}
 			wrote(account, converted)
 		}
-	}
-
-	// The released Store interface lacks these methods.
-	out.Preferences, _ = out.Store.(notice.Store)
-	if store, ok := out.Store.(interface{ Scripts() *scripts.Store }); ok {
-		out.Scripts = store.Scripts()
 	}
 	return out
 }
@@ -88,8 +77,3 @@ func (c *Config) ReturnTo(ctx context.Context, sender string) (string, error) {
 
 // SigningKeys returns those keys of a domain that are active.
 func SigningKeys(known []storage.DKIMKey) []dkim.PrivateKey { return submit.SigningKeys(known) }
-
-// delegatingStore is a store in which accounts can let colleagues send for them.
-type delegatingStore interface {
-	MailDelegators(ctx context.Context, delegate int64) ([]storage.Colleague, error)
-}

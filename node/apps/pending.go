@@ -20,7 +20,7 @@ const (
 	switchTimeout = 10 * time.Second
 )
 
-// FinishSwitch implements [trivet/node/sites.Migrator]. A switch is announced before its
+// FinishSwitch implements [trivet/node/sites.Runtime]. A switch is announced before its
 // migrations run, so a node that has the new schema knows of it.
 // Without a quorum, such a node cannot finish the switch, and the request gets status 503.
 func (s *Service) FinishSwitch(ctx context.Context, site *storage.Site, environment string) error {

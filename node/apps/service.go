@@ -29,8 +29,8 @@ type Service struct {
 }
 
 var (
-	_ sites.Runtime  = (*Service)(nil)
-	_ sites.Migrator = (*Service)(nil)
+	_ sites.Runtime = (*Service)(nil)
+	_ sites.Runtime = (*Service)(nil)
 )
 
 // New returns the service of a node.

@@ -28,12 +28,8 @@ type Runtime interface {
 	Serve(w http.ResponseWriter, r *http.Request, v *hosting.Visit)
 	// ClearTraces discards all traces. [Service.ClearLogs] calls it.
 	ClearTraces()
-}
-
-// Migrator is implemented by a [Runtime] whose Prepare can make a switch irreversible.
-type Migrator interface {
-	// FinishSwitch completes such a switch if it is still pending. It is called before every
-	// request.
+	// FinishSwitch completes a switch that Prepare has made irreversible, if it is still pending. It is
+	// called before every request.
 	FinishSwitch(ctx context.Context, site *storage.Site, environment string) error
 }
 
@@ -69,10 +65,10 @@ func (s *Service) prepare(ctx context.Context, to Switch) ([]string, error) {
 }
 
 func (s *Service) finishSwitch(ctx context.Context, site *storage.Site, environment string) error {
-	if m, is := s.Runtime.(Migrator); is {
-		return m.FinishSwitch(ctx, site, environment)
+	if s.Runtime == nil {
+		return nil
 	}
-	return nil
+	return s.Runtime.FinishSwitch(ctx, site, environment)
 }
 
 func (s *Service) serveApp(w http.ResponseWriter, r *http.Request, v *hosting.Visit) {

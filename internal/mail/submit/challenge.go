@@ -72,14 +72,11 @@ func (t *Transaction) sentMarks(ctx context.Context, m *Message) (marks []script
 
 	field, _ := message.FindHeader(m.header, "Message-ID")
 	ids := msgid.Find(field)
-	store, ok := t.service.cfg.Store.(interface {
-		SpamChoiceOf(ctx context.Context, account int64) (storage.SpamChoice, error)
-	})
-	if !ok || len(ids) == 0 || len(domains) == 0 {
+	if len(ids) == 0 || len(domains) == 0 {
 		return nil, nil
 	}
 
-	choice, err := store.SpamChoiceOf(ctx, t.source.User.ID)
+	choice, err := t.service.cfg.Store.SpamChoiceOf(ctx, t.source.User.ID)
 	if err != nil || choice.Challenge == storage.ChallengeOff {
 		return nil, err
 	}

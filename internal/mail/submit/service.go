@@ -40,6 +40,7 @@ type Store interface {
 	FilterForward(
 		ctx context.Context, account int64, envelope func() (*message.Envelope, error),
 	) (string, error)
+	SpamChoiceOf(ctx context.Context, account int64) (storage.SpamChoice, error)
 }
 
 // Config configures a [Service]. Hostname, Store, Logger and Clock are required.
