@@ -42,14 +42,12 @@ type Config struct {
 	Device func(ctx context.Context, remote netip.Addr) (who auth.Identity, known bool)
 	// Secondary, if set, lets the server act as a backup MX for domains hosted elsewhere.
 	Secondary Secondary
-	// AskShared, if set, checks a recipient with the server that shares its domain. It is for Trivet's
-	// own packages, and may change.
+	// AskShared, if set, checks a recipient with the server that shares its domain.
 	AskShared func(ctx context.Context, recipient string, client netip.Addr) *submit.Error
 	// Gateways, if set, returns the networks of gateways, whose mail is judged by the hop before
 	// them. It is called for every connection, so it must answer from memory.
 	Gateways func(ctx context.Context) ([]netip.Prefix, error)
-	// GatewayDetails, if set, knows more of the gateways than their networks. It is for Trivet's own
-	// packages, and may change.
+	// GatewayDetails, if set, knows more of the gateways than their networks.
 	GatewayDetails recorded.Gateways
 	// EndRetries, if set, is called with the id of a message without Message-ID once its client has
 	// gone on after the 250, or at once if it also lacks Received and Date. An equal message must then
@@ -60,7 +58,6 @@ type Config struct {
 	// TellClient puts a user's IP address into the Received field. Traces always record it.
 	TellClient bool
 	// Policy, if set, replaces Submission, TellClient and Limits.MaxMessageBytes by values that can change.
-	// It is for Trivet's own packages, and may change.
 	Policy func() submit.Policy
 	// SRSKey returns the secret for rewritten senders, which must be equal on all nodes. Without
 	// it, mail from other domains cannot be forwarded.

@@ -39,7 +39,7 @@ type Mirrored struct {
 }
 
 // Mirror makes an unused account a copy of the source with the same names, UIDVALIDITY, UIDs and subscriptions, or
-// brings such a copy up to date. It ignores o.Into and o.Delete. Its target is for Trivet's own packages.
+// brings such a copy up to date. It ignores o.Into and o.Delete.
 func Mirror(ctx context.Context, to mirror.Target, src *IMAP, o Options, mo MirrorOptions, progress Progress) (Imported, error) {
 	m := &mirroring{options: o, MirrorOptions: mo, target: to, source: src, progress: progress, arriving: map[shape]bool{},
 		result: Imported{DryRun: o.DryRun, Mailboxes: []Count{}, Skipped: []string{}},

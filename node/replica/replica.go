@@ -36,10 +36,10 @@ type Replica struct {
 	Raft     *raft.Node // nil until OpenLog
 	Resolver *dns.Resolver
 	Disk     *datadir.DiskSpace
-	Gate     *gate.Gate     // for Trivet's own packages
+	Gate     *gate.Gate
 	Memory   *memory.Budget // for requests
 
-	Dispatcher *dispatch.Dispatcher // for Trivet's own packages
+	Dispatcher *dispatch.Dispatcher
 
 	pending     map[string]*pendingListener
 	names       nameCache

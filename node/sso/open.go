@@ -35,7 +35,7 @@ func (s *Service) enableOAuth(ctx context.Context, in OAuth) (out Registered, er
 }
 
 // ChooseIssuer sets and returns the issuer for programs that register themselves. An empty url stands
-// for the present issuer, or else the public name. It is for Trivet's own packages, and may change.
+// for the present issuer, or else the public name.
 func (s *Service) ChooseIssuer(ctx context.Context, op, url string) (string, error) {
 	now, err := s.listClients(ctx, control.Nothing{})
 	if err != nil {

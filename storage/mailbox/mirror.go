@@ -20,7 +20,7 @@ type mirrored struct {
 	account int64
 }
 
-// Mirrors returns the function that opens an account as the target of a mirror. It is for Trivet's own packages.
+// Mirrors returns the function that opens an account as the target of a mirror.
 func Mirrors(s *Store) func(account int64) mirror.Target {
 	return func(account int64) mirror.Target { return mirrored{s, account} }
 }

@@ -41,13 +41,11 @@ type Delivery struct {
 	// fails the whole delivery.
 	Overflow *Overflow
 
-	// The remaining fields are for Trivet's own packages, and may change.
-
 	// Decisions holds the outcome of the recipients' rules and scripts, at most one for each account.
 	// If it is nil, the store runs them.
 	Decisions []scripts.Decision
 	// Route says how the recipients were resolved. Of several deliveries with one trace, the first has
-	// the route for all. It is for Trivet's own packages, and may change.
+	// the route for all.
 	Route route.Route
 	// Marks are set together with the delivery.
 	Marks []scripts.Mark

@@ -21,8 +21,7 @@ const eventLevel = 10
 // verdictLevel is the feature level from which commands carry a [bounce.Verdict].
 const verdictLevel = 12
 
-// Received is emitted for each account that stores a delivered message. It is for Trivet's own
-// packages, and may change.
+// Received is emitted for each account that stores a delivered message.
 type Received struct {
 	Account, Message       int64
 	Mailbox                int64 // of the first copy; 0: INBOX, because nothing chose a mailbox
@@ -33,8 +32,7 @@ type Received struct {
 }
 
 // Result is emitted for each outcome of a submitted message. It names only recipients that the
-// sender wrote, and not who is behind an alias or a forward. It is for Trivet's own packages, and
-// may change.
+// sender wrote, and not who is behind an alias or a forward.
 type Result struct {
 	Trace             string
 	Account           int64 // the submitter

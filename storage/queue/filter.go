@@ -13,8 +13,7 @@ import (
 	"trivet/storage/spam"
 )
 
-// Scripts returns the part of the state that filters deliveries. It is for Trivet's own packages, and
-// may change.
+// Scripts returns the part of the state that filters deliveries.
 func (s *Store) Scripts() *scripts.Store { return s.scripts }
 
 // decide returns the deliveries with Decisions. For those that have none, such as login links, rules

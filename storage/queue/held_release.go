@@ -42,8 +42,7 @@ func scanHeld(st *sqlite.Stmt) heldRow {
 	}
 }
 
-// HeldCopies lists the copies that the spam verdict holds back, the newest first. Like ReleaseHeld and
-// RemoveHeld, it is for Trivet's own packages, and may change.
+// HeldCopies lists the copies that the spam verdict holds back, the newest first.
 func (s *Store) HeldCopies(ctx context.Context, f held.Filter) ([]held.Copy, error) {
 	return engine.List(ctx, s.engine, `SELECT * FROM held_copy WHERE id BETWEEN ?1 AND ?2
 		AND instr(lower(concat_ws(' ', on_for, recipients, author, subject)), lower(?3))

@@ -23,8 +23,7 @@ type Overflow struct {
 	Notify map[int64]Notify
 	// Silent sends no reports at all, so that a report to the postmaster causes no further one.
 	Silent bool
-	// Kept stores copies up to a bound above the quota. Beyond it they wait, and never expire. It is for
-	// Trivet's own packages, and may change.
+	// Kept stores copies up to a bound above the quota. Beyond it they wait, and never expire.
 	Kept bool
 }
 

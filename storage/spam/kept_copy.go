@@ -47,7 +47,7 @@ type Keeping struct {
 	Name        string   // the author's normalised display name
 	Accounts    []int64
 	Expires     time.Time
-	Envelope    string // for Trivet's own packages, and may change
+	Envelope    string
 }
 
 type (
@@ -163,7 +163,7 @@ func (s *Store) CopyReleased(ctx context.Context, transaction [32]byte) (release
 }
 
 // EndWait records that some accounts have got a copy. With trust, they know its sender from then on. After the
-// last account, the copy no longer holds the message. It is for Trivet's own packages, and may change.
+// last account, the copy no longer holds the message.
 func EndWait(t *engine.Tx, id int64, accounts []int64, trust bool) error {
 	var message int64
 	known := KnownSender{How: SenderReleased}
