@@ -60,12 +60,9 @@ func (e *Engine) RaiseLevel(ctx context.Context, level int) error {
 // "n2 runs 0.1.0". Its result goes into the hint of a refusal.
 func (e *Engine) SetLaggards(f func(ctx context.Context) string) { e.laggards.Store(&f) }
 
-// Allows reports whether all nodes can apply the given layout of a command.
-func (e *Engine) Allows(k *Command, layout uint8) bool { return k.level(layout) <= e.Level() }
-
 // checkLevel returns an error if an older release in the cluster could not apply the command.
 func (e *Engine) checkLevel(ctx context.Context, k *Command, layout uint8) error {
-	if e.Allows(k, layout) {
+	if k.level(layout) <= e.Level() {
 		return nil
 	}
 
