@@ -152,7 +152,7 @@ func TestControlCutOff(t *testing.T) {
 		conn.Read(buffer)
 		conn.Close()
 	}()
-	if err := NewClient(dir).Do(t.Context(), "echo", Nothing{}, nil); err == nil ||
+	if err := NewClient(dir).OfAnyRelease().Do(t.Context(), "echo", Nothing{}, nil); err == nil ||
 		errors.Is(err, ErrNotRunning) {
 		t.Errorf("cut off: %v", err)
 	}

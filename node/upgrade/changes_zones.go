@@ -26,18 +26,23 @@ func changedZones(machine tz.Source) []string {
 // nameChangedZones names what a database has stored by the rules of a zone that changes, and the checks with
 // such a zone that rows now fail.
 func (d definitions) nameChangedZones(ctx context.Context, s *schema.Schema) {
+	var checks []func()
 	for _, table := range d.untranslatedTables(ctx, s) {
 		for _, use := range zoned.In(s, table) {
 			switch zone := d.changedZoneOf(ctx, table, use); {
 			case zone == "":
 			case use.Kind == zoned.Check:
-				d.testCheck(ctx, table, use.Constraint)
+				checks = append(checks, func() { d.testCheck(ctx, table, use.Constraint) })
 			default:
 				object, remedy := zoneRemedy(s, table, use)
 				d.lines = append(d.lines, fmt.Sprintf("database %s: %s uses %s, which the time zone rules %s change; %s",
 					d.name, object, zone, tz.InUse().Release, remedy))
 			}
 		}
+	}
+
+	for _, test := range checks { // last, because the schema cannot be read once their time limit has ended
+		test()
 	}
 }
 

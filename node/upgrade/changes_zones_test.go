@@ -50,6 +50,7 @@ func TestTrialNamesWhatUsesAChangedZone(t *testing.T) {
 		}
 	}
 
+	f.MustSQL(ann, "office", "DELETE FROM shop.sale") // its row fails the checks
 	for _, line := range lines {
 		if _, remedy, found := strings.Cut(line, "run: "); found {
 			f.MustSQL(ann, "office", remedy)
