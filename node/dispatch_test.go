@@ -155,7 +155,7 @@ func startChangePair(t *testing.T) *changePair {
 
 	o := Options{Dir: datadir.Dir(t.TempDir()), Settings: p.leader.Settings, Log: slog.New(slog.DiscardHandler)}
 	o.Settings.Node = "two"
-	if _, err := cluster.Join(t.Context(), o.Dir, token, o.Settings); err != nil {
+	if _, err := cluster.Join(t.Context(), o.Dir, token, o.Settings, cluster.JoinOptions{}); err != nil {
 		t.Fatal(err)
 	}
 

@@ -18,19 +18,10 @@ import (
 // restoreTimeout is how long the first change to a large state may take.
 const restoreTimeout = time.Hour
 
-// RestoreWith creates a single-node cluster with a new certificate authority from a state snapshot.
-// It calls step on the restored state before that becomes a cluster, and returns the number of
-// queued recipients that it put on hold.
-func RestoreWith(
-	ctx context.Context, dir datadir.Dir, s config.Settings, state io.Reader, step func(*storage.Store) error,
-) (held int, err error) {
-	r, err := RestoreAs(ctx, gatestate.Active, dir, s, state, step)
-	return r.Held, err
-}
-
-// RestoreAs is like [RestoreWith], and also returns the work that waits. In the mode Trial, the cluster
+// Restore creates a single-node cluster with a new certificate authority from a state snapshot, and returns the
+// work that waits. It calls step on the restored state before that becomes a cluster. In the mode Trial, the cluster
 // contacts nobody and lets nothing expire until it is activated.
-func RestoreAs(
+func Restore(
 	ctx context.Context, mode gatestate.Mode, dir datadir.Dir, s config.Settings, state io.Reader,
 	step func(*storage.Store) error,
 ) (r Recovered, err error) {

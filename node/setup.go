@@ -30,15 +30,8 @@ type FirstAdmin struct {
 }
 
 // SetUp creates the first node of a cluster in an empty directory, whose lock the caller must hold.
-// It returns the DNS records to publish for the domain.
+// It sets the service name unless that is empty, and returns the DNS records to publish for the domain.
 func SetUp(
-	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain string, s config.Settings,
-) (records []zone.Record, err error) {
-	return SetUpNamed(ctx, dir, admin, domain, "", s)
-}
-
-// SetUpNamed is like [SetUp], and sets the service name unless it is empty.
-func SetUpNamed(
 	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain, service string, s config.Settings,
 ) (records []zone.Record, err error) {
 	first := initialData{admin: admin, domain: domain, service: service}

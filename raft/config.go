@@ -56,7 +56,7 @@ type Config struct {
 	// Version is this node's release, which it reports to the other nodes.
 	Version string
 	// Level is the feature level of this release, which the node reports to the others. A snapshot
-	// is sent only to nodes of this level or a later one. Releases that report no level count as 0.
+	// is sent only to nodes of this level or a later one.
 	Level int
 
 	// Listener accepts Raft and RPC connections from other nodes, and is closed by the node. It is

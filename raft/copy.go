@@ -57,8 +57,8 @@ func (n *Node) logEnd() logEnd {
 type standing struct {
 	Term    uint64
 	Log     logEnd
-	Voters  []string // nil if it was taken from a pre-vote
-	Copy    bool     // it may have forgotten entries too
+	Voters  []string
+	Copy    bool // it may have forgotten entries too
 	Applied uint64
 }
 
@@ -107,10 +107,6 @@ func (g *copyGuard) check(b ballot) error {
 // note records a voter's answer.
 func (g *copyGuard) note(id string, s standing) {
 	if !g.marked.Load() || !slices.Contains(g.node.voters(), id) {
-		return
-	}
-	// A pre-vote lacks the configuration, so it counts only for a release that cannot be asked.
-	if latest, known := g.node.members.reports.get(id); s.Voters == nil && (!known || latest.AnswersCopies) {
 		return
 	}
 

@@ -27,7 +27,7 @@ type report struct {
 	Disk          diskSpeed
 	Diverged      bool
 	Copy          bool // see MarkCopy
-	AnswersCopies bool // its release has pathStanding
+	AnswersCopies bool // always set: without it, 0.7.0 would take a pre-vote for the answer to a copy
 }
 
 func (ms *membership) report() report {

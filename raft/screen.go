@@ -48,7 +48,6 @@ func (n *Node) screen(request any) error {
 	case *hraft.InstallSnapshotRequest:
 		return n.screenSnapshot(r)
 	case *hraft.RequestPreVoteRequest:
-		n.copy.note(string(r.ID), standing{Term: r.Term - 1, Log: preVoteOf(r).log})
 		return n.copy.check(preVoteOf(r))
 	case *hraft.RequestVoteRequest:
 		return cmp.Or(n.copy.check(voteOf(r)), n.screenCandidate(r))

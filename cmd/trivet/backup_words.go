@@ -30,5 +30,3 @@ func refuseGuessedCommand(cmd *cobra.Command, args []string) error {
 	}
 	return cli.UsageOf(cmd, fmt.Errorf("%q is not a command here; for a new directory of that name, write ./%[1]s", args[0]))
 }
-
-

@@ -89,10 +89,6 @@ func printNewLeader(w io.Writer, done cluster.Transferred) {
 
 func printRemovedNode(w io.Writer, r control.Removed) {
 	fmt.Fprintf(w, "%s is removed\n", r.Removed)
-	if r.Mentions == nil { // the node runs an earlier release
-		return
-	}
-
 	for _, step := range r.Mentions.Cleared {
 		fmt.Fprintln(w, "Done:", step)
 	}

@@ -42,7 +42,7 @@ The command warns if this machine and the nodes cannot connect to each other.`
 		}
 
 		options := cluster.JoinOptions{Given: cmd.Flags().Changed, Strict: *strict}
-		j, err := cluster.JoinWith(cmd.Context(), c.Dir, t, s, options)
+		j, err := cluster.Join(cmd.Context(), c.Dir, t, s, options)
 		if err != nil {
 			return err
 		}

@@ -250,17 +250,14 @@ func (c databaseCommands) databaseSetCommand() *cobra.Command {
 		if flags.Changed("quota") || flags.Changed("size") {
 			in["quota_bytes"] = int64(quota)
 		}
-
-		operation := "database.quota" // which a node of an earlier release knows too
 		if flags.Changed("owner") {
-			operation = "database.set"
 			in["owner"] = *owner
 		}
 
 		if len(in) == 1 {
 			return cli.UsageOf(cmd, errors.New("give --owner or --quota"))
 		}
-		return cli.Call(c.Invocation, cmd, operation, in, func(w io.Writer, d storage.Database) {
+		return cli.Call(c.Invocation, cmd, "database.set", in, func(w io.Writer, d storage.Database) {
 			printDatabases(w, []storage.Database{d})
 		})
 	}

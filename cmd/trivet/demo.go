@@ -193,7 +193,7 @@ func (c nodeCommands) prepareDemo(
 			Admin:    true,
 			Verifier: verifier,
 		},
-	}, config.DemoDomain, *s)
+	}, config.DemoDomain, "", *s)
 	return err
 }
 

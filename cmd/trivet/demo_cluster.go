@@ -137,7 +137,7 @@ func (c nodeCommands) joinDemo(ctx context.Context, s *config.Settings, first da
 		return err
 	}
 
-	_, err = cluster.Join(ctx, c.Dir, t, *s)
+	_, err = cluster.Join(ctx, c.Dir, t, *s, cluster.JoinOptions{})
 	return err
 }
 

@@ -38,7 +38,6 @@ func TestAliasesOfCommandsAndFlags(t *testing.T) {
 	}
 }
 
-
 // rejectedName matches other names for things in docs/glossary.md. It skips those that are part of a
 // flag, a key or an anchor, or that begin a code span.
 var rejectedName = regexp.MustCompile(`(?i)(?:^|[\s*\[(]|: ")(trusted relay|secondary MX|smart host|` +

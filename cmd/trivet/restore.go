@@ -226,7 +226,7 @@ func (c backupCommands) restore(
 
 	var made node.Recovered
 	err = c.Dir.Install(s, func(partial datadir.Dir) (err error) {
-		made, err = node.RestoreAs(ctx, mode, partial, s, backups.Metered(contents, bar.Restoring),
+		made, err = node.Restore(ctx, mode, partial, s, backups.Metered(contents, bar.Restoring),
 			func(store *storage.Store) error {
 				return c.adoptTier(ctx, tierPlan, store, bar, func() error { return c.replay(ctx, repository, r.Point, store, bar) })
 			})

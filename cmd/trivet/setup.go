@@ -189,7 +189,7 @@ func (c nodeCommands) setup(
 		Token:      hash,
 	}
 
-	records, err := node.SetUpNamed(ctx, c.Dir, first, domain, service, s)
+	records, err := node.SetUp(ctx, c.Dir, first, domain, service, s)
 	if err != nil {
 		return installation{}, fmt.Errorf("set up %s: %w", c.Dir, err)
 	}

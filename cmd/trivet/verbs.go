@@ -6,12 +6,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-
 // verbAliases lists the commands that also do the job of other verbs.
 var verbAliases = map[string][]string{
 	"certificate import":  {"add"},
 	"cluster status":      {"list", "show"},
-	"database remove": {"drop"},
+	"database remove":     {"drop"},
 	"domain dkim rotate":  {"add"},
 	"domain provider set": {"add"},
 	"fetch client set":    {"add"},

@@ -123,22 +123,17 @@ func JoinSettings() config.Settings {
 	return s
 }
 
-// Joined describes a node that has joined.
-type Joined struct {
-	Data    string `json:"data"`
-	Node    string `json:"node"`
-	Replica bool   `json:"replica"`
-}
-
 // JoinResult is the JSON output of `trivet cluster join`.
 type JoinResult struct {
-	Joined
+	Data     string           `json:"data"`
+	Node     string           `json:"node"`
+	Replica  bool             `json:"replica"`
 	Listen   config.ListenMap `json:"listen"`
 	Warnings []string         `json:"warnings,omitempty"`
 	Occupant string           `json:"occupant,omitempty"` // a member at the same address; the node waits until that is removed
 }
 
-// JoinOptions says what [JoinWith] does before it redeems the token.
+// JoinOptions says what [Join] does before it redeems the token.
 type JoinOptions struct {
 	// Given reports whether the operator has chosen a setting. The listeners, and the settings that
 	// should be equal on all nodes, otherwise come from the cluster. If Given is nil, none do.
@@ -147,15 +142,9 @@ type JoinOptions struct {
 	Strict bool
 }
 
-// Join is [JoinWith] without options.
-func Join(ctx context.Context, dir datadir.Dir, t Token, s config.Settings) (Joined, error) {
-	result, err := JoinWith(ctx, dir, t, s, JoinOptions{})
-	return result.Joined, err
-}
-
-// JoinWith sets up an empty data directory as a new member of the token's cluster. It makes all
+// Join sets up an empty data directory as a new member of the token's cluster. It makes all
 // checks before it redeems the token.
-func JoinWith(
+func Join(
 	ctx context.Context, dir datadir.Dir, t Token, s config.Settings, options JoinOptions,
 ) (JoinResult, error) {
 	unlock, err := dir.LockEmpty()
@@ -218,7 +207,7 @@ func (e enrolment) complete(ctx context.Context, dir datadir.Dir, s config.Setti
 	err = dir.Install(s, func(partial datadir.Dir) error {
 		return prepareJoined(partial, e.token, credentials, answer.Replica)
 	})
-	return JoinResult{Joined: Joined{Data: string(dir), Node: string(s.Node), Replica: answer.Replica}, Listen: s.Listen}, err
+	return JoinResult{Data: string(dir), Node: string(s.Node), Replica: answer.Replica, Listen: s.Listen}, err
 }
 
 // errOldCluster is for a cluster that refuses [pathOffer] in plain text, or whose offer names no members.

@@ -41,7 +41,7 @@ func TestClusterRefuses(t *testing.T) {
 	address := n.address()
 	join := func(t *testing.T, with Token) error {
 		dir := datadir.Dir(filepath.Join(t.TempDir(), "data"))
-		_, err := Join(t.Context(), dir, with, JoinSettings())
+		_, err := Join(t.Context(), dir, with, JoinSettings(), JoinOptions{})
 		if _, set := dir.IsSetUp(); err != nil && set != nil {
 			t.Error("a node was made")
 		}

@@ -81,9 +81,6 @@ func (c accountCommands) showCommand() *cobra.Command {
 
 func printView(w io.Writer, v accountpart.View) {
 	fmt.Fprintf(w, "ADDRESS\tMESSAGES\tSIZE\tQUOTA\tNOTES\n%s\n", accountRow(v.Account))
-	if v.Entries == nil { // a node of an earlier release tells no more
-		return
-	}
 
 	for _, section := range feature.Sections {
 		fmt.Fprintln(w)
