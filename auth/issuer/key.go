@@ -17,11 +17,7 @@ import (
 	"trivet/storage"
 )
 
-const (
-	keyBits = 2048
-	// rotationLevel is the first feature level at which all nodes notice a rotated key.
-	rotationLevel = 7
-)
+const keyBits = 2048
 
 // keyring is the key that signs, and the public halves of its predecessors. Until the first
 // rotation the setting is a bare key in PKCS #1; afterwards it is this, in JSON.
@@ -84,9 +80,6 @@ func (i *Issuer) Keys(ctx context.Context) (set jose.JSONWebKeySet, err error) {
 // valid unless revoke is set.
 func (i *Issuer) Rotate(ctx context.Context, revoke bool) (keyID string, err error) {
 	const op = "rotate the signing key"
-	if i.store.Level() < rotationLevel {
-		return "", &storage.Error{Op: op, Kind: storage.KindUnavailable, Hint: "upgrade all nodes"}
-	}
 	private, err := rsa.GenerateKey(rand.Reader, keyBits)
 	if err != nil {
 		return "", err

@@ -44,13 +44,11 @@ func (m *Monitor) raiseCrash(ctx context.Context, s settings) *crashNotice {
 	members, _ := m.Raft.Members(ctx) // without them, this node's ledger decides
 	m.exchange(ctx, members)
 
-	f, key := found[0], found[0].Topic
+	f := found[0]
 	if len(members) > 1 {
 		f.Node = m.ID()
 	}
-	if m.Store.Level() >= identityLevel {
-		key = keyOf(f)
-	}
+	key := keyOf(f)
 
 	m.mu.Lock()
 	if a, now := m.ledger[key], m.Now().UTC(); !a.firing() || now.Sub(a.Since).Abs() >= crashes.Remembered {

@@ -10,14 +10,9 @@ import (
 	"trivet/node/health"
 )
 
-const (
-	// identityLevel is the feature level from which each finding has its own alert. Earlier releases
-	// share a ledger with one alert for each topic.
-	identityLevel = 15
-	// mostOfTopic limits a topic's alerts, so that one cause sends no flood. Further findings get their
-	// turn as these end.
-	mostOfTopic = 10
-)
+// mostOfTopic limits a topic's alerts, so that one cause sends no flood. Further findings get their
+// turn as these end.
+const mostOfTopic = 10
 
 // keyOf returns the key of a finding's alert in the ledger. Keys outlive their alerts, so the identity,
 // which may name a person, is hashed.
@@ -110,7 +105,8 @@ func (v view) judgeOf(a alert) view {
 	return v
 }
 
-// adopt gives a finding the alert that its topic had below identityLevel, so that an upgrade repeats none.
+// adopt gives a finding the alert that a release before 0.4.0 stored for its whole topic, so that an upgrade
+// repeats none.
 func (l ledger) adopt(f health.Finding) {
 	if a := l[f.Topic]; a.firing() && a.Finding.Check.String() == f.Check.String() {
 		l.put(keyOf(f), a)

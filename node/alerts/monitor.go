@@ -138,9 +138,7 @@ func (m *Monitor) look(ctx context.Context, s settings, members []raft.Member) {
 	defer m.mu.Unlock()
 	m.checksExpire = time.Now().Add(s.Every + longestChecks)
 	m.symptoms = health.SymptomsOf(found)
-	if m.Store.Level() >= identityLevel { // earlier releases read only 64 KiB of a view
-		m.problems = m.ledger.problemsAmong(found)
-	}
+	m.problems = m.ledger.problemsAmong(found)
 }
 
 // lookSlowly returns the findings of the slow checks. In most rounds it repeats only those with a problem.
@@ -158,11 +156,7 @@ func (m *Monitor) judge(s settings, seen view, members []raft.Member, receivers 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	symptoms := seen.Symptoms
-	if m.Store.Level() >= identityLevel {
-		symptoms = m.ledger.byIdentity(seen)
-	}
-
+	symptoms := m.ledger.byIdentity(seen)
 	for topic := range m.ledger {
 		kind, node := topicOf(topic).Split()
 		if kind != health.Blocklist && node != "" &&

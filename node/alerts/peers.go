@@ -17,15 +17,13 @@ const (
 	pathExchange    = "/alerts"
 	queryServing    = "serving" // marks the request of a node that serves
 	exchangeTimeout = 5 * time.Second
-	// rankLevel is the feature level from which serving nodes rank first. Earlier releases compare only names.
-	rankLevel = 18
 )
 
 // view holds one node's record of alerts (its ledger) and its current findings.
 type view struct {
 	Ledger   ledger
 	Symptoms health.Symptoms  // nil before the node's first check, and while its checks hang
-	Problems []health.Finding // each has its own alert from identityLevel
+	Problems []health.Finding // each has its own alert
 	Serving  bool             // it is part of a majority that works
 
 	members map[string]view // of a gathered view, by ID; empty for a member that has not answered
@@ -63,7 +61,7 @@ func (m *Monitor) learn(theirs ledger) view {
 
 func (m *Monitor) view() view { return m.learn(nil) }
 
-func (m *Monitor) serving() bool { return m.Store.Level() >= rankLevel && m.Raft.Serving() == nil }
+func (m *Monitor) serving() bool { return m.Raft.Serving() == nil }
 
 // PeerHandlers returns the handler through which other nodes exchange ledgers.
 func (m *Monitor) PeerHandlers() map[string]http.Handler {

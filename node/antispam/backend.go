@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/mailtrace"
 	senders "trivet/spam/sender"
 	"trivet/storage"
@@ -21,7 +20,7 @@ func (b Backend) Links(ctx context.Context) (pages.Links, error) { return b.serv
 // nothing more.
 func (b Backend) KeptCopy(ctx context.Context, id int64) (storage.KeptCopy, error) {
 	k, err := b.service.Store.KeptCopy(ctx, id)
-	if err != nil || k.Released.IsZero() || b.service.Store.Level() < envelope.ChallengeLevel {
+	if err != nil || k.Released.IsZero() {
 		return k, err
 	}
 

@@ -116,14 +116,9 @@ var _ spam.Ledger = ledger{}
 // unread.
 const keptEvery = 10 * time.Minute
 
-// From trainerLevel on, the leader trains the models.
-const trainerLevel = 4
-
-// Train trains the models until ctx ends. It works only while this node is the leader and the
-// cluster is at feature level 4 or above, since older releases use another model format.
+// Train trains the models until ctx ends. It works only while this node is the leader.
 func (s *Service) Train(ctx context.Context) {
-	leads := func() bool { return s.Leads() && s.Store.Level() >= trainerLevel }
-	trainer := spam.Trainer{Ledger: reputeLedger{ledger{s.Store}, s}, Leads: leads, Logger: s.Log}
+	trainer := spam.Trainer{Ledger: reputeLedger{ledger{s.Store}, s}, Leads: s.Leads, Logger: s.Log}
 	trainer.Ready = func(ctx context.Context) error {
 		_, err := ledger{s.Store}.makeKey(ctx)
 		return err

@@ -12,9 +12,6 @@ import (
 	"trivet/storage/message"
 )
 
-// ownReputationLevel is the first feature level at which no node lists an account's own reputations.
-const ownReputationLevel = 14
-
 // reputeLedger is a ledger whose training also counts for reputations and weights.
 type reputeLedger struct {
 	ledger
@@ -64,9 +61,7 @@ func (l reputeLedger) count(ctx context.Context, lesson storage.SpamLesson) erro
 		return err
 	}
 
-	if l.store.Level() >= ownReputationLevel {
-		m.Recipients = []spam.Recipient{{Account: lesson.Account}}
-	}
+	m.Recipients = []spam.Recipient{{Account: lesson.Account}}
 	return l.service.Senders.guard.Learn(ctx, m, lesson.Unwanted, relabelled && lesson.Shared)
 }
 

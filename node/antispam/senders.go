@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"trivet/internal/base/work"
-	"trivet/internal/mail/held"
 	"trivet/node/clock"
 	"trivet/node/cluster"
 	"trivet/smtp"
@@ -194,13 +193,7 @@ func (s *Senders) backgroundJobs() []work.Job {
 	}
 }
 
-// senderLevel is the feature level from which sender records are stored.
-const senderLevel = 3
-
 func (s *Senders) flush(ctx context.Context) {
-	if s.service.Store.Level() < senderLevel {
-		return
-	}
 	if err := s.ledger.Flush(ctx, s.service.Store); err != nil && ctx.Err() == nil {
 		s.service.Log.Warn("cannot write sender records", "error", err)
 	}
@@ -232,9 +225,6 @@ func (s *Service) setSpamSenders(
 	settings.Lists = slices.Clone(settings.Lists)
 	if err := change(&settings); err != nil {
 		return settings, err
-	}
-	if (settings.HoldJunk || settings.RequireScan) && s.Store.Level() < held.Level {
-		return settings, &storage.Error{Op: "switch on hold-junk or require-scan", Kind: storage.KindUnavailable, Hint: "upgrade all nodes"}
 	}
 
 	raw, err := settings.Encode()

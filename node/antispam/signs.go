@@ -11,8 +11,7 @@ import (
 	"trivet/storage"
 )
 
-// settingSpamSigns holds the operator's additions to the lists of package sign. It is a separate
-// setting, so that a node of an earlier release does not drop it when writing the other settings.
+// settingSpamSigns holds the operator's additions to the lists of package sign.
 const settingSpamSigns = "spam.signs"
 
 // SignChange adds an entry to a list, or removes one that was added.

@@ -9,9 +9,6 @@ import (
 	spamstate "trivet/storage/spam"
 )
 
-// weightsLevel is the first feature level at which all nodes can read a model with weights.
-const weightsLevel = 12
-
 // Lessons implements [spam.Ledger]. It adds each message's reasons.
 func (l reputeLedger) Lessons(ctx context.Context, limit int) ([]spam.Lesson, error) {
 	return l.lessons(ctx, limit, l.service.reasonsToWeigh)
@@ -20,7 +17,7 @@ func (l reputeLedger) Lessons(ctx context.Context, limit int) ([]spam.Lesson, er
 // reasonsToWeigh returns the reasons whose weights a lesson trains. A deleted message trains none,
 // because its label was inferred from these very reasons.
 func (s *Service) reasonsToWeigh(ctx context.Context, lesson storage.SpamLesson) []spam.Reason {
-	if s.Store.Level() < weightsLevel || lesson.Source == storage.LessonDeleted {
+	if lesson.Source == storage.LessonDeleted {
 		return nil
 	}
 	find := s.storedReasons

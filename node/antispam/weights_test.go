@@ -25,20 +25,16 @@ func TestWhichLessonsTrainWeights(t *testing.T) {
 	f.Must(err)
 
 	for _, test := range []struct {
-		source      storage.LessonSource
-		unwanted    bool
-		level, want int
+		source   storage.LessonSource
+		unwanted bool
+		want     int
 	}{
-		{storage.LessonMoved, true, weightsLevel, 1},
-		{storage.LessonKept, false, weightsLevel, 1},
-		{storage.LessonKeyword, true, weightsLevel, 1},
-		{storage.LessonKeyword, false, weightsLevel, 0},
-		{storage.LessonDeleted, true, weightsLevel, 0},
-		{storage.LessonMoved, true, weightsLevel - 1, 0},
+		{storage.LessonMoved, true, 1},
+		{storage.LessonKept, false, 1},
+		{storage.LessonKeyword, true, 1},
+		{storage.LessonKeyword, false, 0},
+		{storage.LessonDeleted, true, 0},
 	} {
-		if test.level != f.Level() {
-			f.SetLevel(test.level)
-		}
 		s := &Service{Replica: &replica.Replica{Store: f.Store}}
 		lessons[0].Source = test.source
 		lessons[0].Unwanted = test.unwanted

@@ -107,9 +107,6 @@ func (s *Service) set(ctx context.Context, in Change) (*Settings, error) {
 	if in.Schedules != nil {
 		c.Schedules = new(append(slices.Clip(in.Schedules), schedulesOf(old, true)...))
 	}
-	if in.Limits[string(app.JobCPU)] != "" && s.store.Level() < workers.Level {
-		return nil, control.Invalid("set job-cpu", "upgrade all nodes first")
-	}
 	if err := in.check(old); err != nil {
 		return nil, control.Invalid("nothing was changed", "%w", err)
 	}

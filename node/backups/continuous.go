@@ -12,8 +12,6 @@ import (
 )
 
 const (
-	// continuousLevel is the feature level from which every possible leader ships the log.
-	continuousLevel = 9
 	// surveyEvery is how often the leader lists the log, to notice what others have deleted.
 	surveyEvery = time.Hour
 	// staleAfter is the lag at which continuous backup counts as failed.

@@ -19,8 +19,6 @@ import (
 // directory whose mount has failed on two nodes does not pass for the third one's own disk.
 
 const (
-	// homeLevel is the feature level from which every possible leader leaves the backups to their home.
-	homeLevel = 20
 	// settingSeenBy holds a seenBy.
 	settingSeenBy = "backup.seen-by"
 	// pathHome is the peer endpoint at which the home reports the problems of its directory.
@@ -38,7 +36,7 @@ type seenBy struct {
 
 // nodesWith returns the members that are listed as having a destination.
 func (s *Scheduler) nodesWith(ctx context.Context, where string) ([]string, error) {
-	if !filepath.IsAbs(where) || s.Store.Level() < homeLevel {
+	if !filepath.IsAbs(where) {
 		return nil, nil
 	}
 
@@ -76,7 +74,7 @@ func (s *Scheduler) refuseElsewhere(ctx context.Context, where string) error {
 
 // listSelf lists this node if it has the scheduled directory. An entry that another node overwrites is made again.
 func (s *Scheduler) listSelf(ctx context.Context, where string) error {
-	if !filepath.IsAbs(where) || s.Store.Level() < homeLevel || s.Dir.Replica() {
+	if !filepath.IsAbs(where) || s.Dir.Replica() {
 		return nil
 	}
 

@@ -10,7 +10,6 @@ import (
 	"trivet/backup"
 	"trivet/node/cluster"
 	"trivet/storage"
-	"trivet/storage/engine"
 )
 
 // settingBackupAhead records a backup of this cluster that contains changes which the state lacks,
@@ -137,10 +136,8 @@ func (s *Scheduler) noteAhead(ctx context.Context, b backup.Backup) (err error) 
 	s.Log.Error("the state is older than its backup: a disk snapshot was restored, and UIDs are reused",
 		"backup", b.ID, "hint", "see 'trivet doctor'")
 
-	if s.Store.Level() >= engine.LeapLevel { // too late for the mail since the start, but not for the next
-		if err := s.Store.Gate.Leap(ctx, 0); err != nil {
-			return err
-		}
+	if err := s.Store.Gate.Leap(ctx, 0); err != nil { // too late for the mail since the start, but not for the next
+		return err
 	}
 	return s.SaveSetting(ctx, settingBackupAhead, b)
 }

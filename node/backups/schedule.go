@@ -308,9 +308,6 @@ func (s *Scheduler) tryPlan(ctx context.Context, in *Plan, before Schedule) (tri
 	if in.Where == "" && partial.Omits(ctx, "off") {
 		return tried, control.Invalid("schedule backups", "the schedule was just turned off; give a destination")
 	}
-	if in.Continuous && s.Store.Level() < continuousLevel {
-		return tried, control.Invalid("schedule continuous backups", "upgrade all nodes first")
-	}
 	if in.Where != "" {
 		if tried, err = s.prepare(ctx, in, before); err != nil {
 			return tried, err

@@ -35,11 +35,8 @@ const barrierTimeout = 5 * time.Second
 const settingBackupKey = "backup.key"
 
 const (
-	// settingSigningKey holds the seed of the key that signs backups. It is used from signingLevel, so
-	// that no unsigned backup follows a signed one.
+	// settingSigningKey holds the seed of the key that signs backups.
 	settingSigningKey = "backup.signing.key"
-	// signingLevel is the feature level from which backups are signed.
-	signingLevel = 12
 	// checksumBytes is how much an incremental backup may read only to record the state's checksum,
 	// unless drills are scheduled.
 	checksumBytes = 16 << 20
@@ -163,7 +160,7 @@ func (s *Scheduler) signingSeed(ctx context.Context, create bool) ([]byte, error
 	if storage.KindOf(err) != storage.KindNotFound {
 		return seed, err
 	}
-	if create && s.Store.Level() >= signingLevel {
+	if create {
 		seed, _ = s.Secret(settingSigningKey)(ctx) // a full disk must not prevent the backup
 	}
 	return seed, nil

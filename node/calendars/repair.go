@@ -11,18 +11,11 @@ import (
 	"trivet/storage/collection"
 )
 
-const (
-	// repairLevel is the feature level from which no node writes cards that need [jscontact.Repair].
-	repairLevel     = 11
-	settingRepaired = "contacts.repaired"
-)
+const settingRepaired = "contacts.repaired"
 
 // repairCards applies [jscontact.Repair] to all cards, until it has once succeeded. Each repair is an
 // ordinary change, so devices fetch the card again and the history has its previous state.
 func repairCards(ctx context.Context, store *storage.Store, service *groupware.Service) error {
-	if store.Level() < repairLevel {
-		return nil
-	}
 	if _, err := store.Setting(ctx, settingRepaired); err == nil || storage.KindOf(err) != storage.KindNotFound {
 		return err
 	}

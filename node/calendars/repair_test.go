@@ -22,11 +22,9 @@ func TestCardsAreRepairedAfterTheUpgrade(t *testing.T) {
 	f.Must(err)
 	f.Must(storagetest.ErrorOf(ann.Put(ctx, book.ID, "ida.vcf", []byte(damaged), groupware.Condition{})))
 	f.Exec("UPDATE account SET quota_bytes = 1, disabled = 1")
-	for i, want := range []string{damaged, sound} {
-		f.SetLevel(repairLevel - 1 + i)
-		f.Must(repairCards(ctx, f.Store, service))
-		if card, err := ann.Object(ctx, book.ID, "ida.vcf"); err != nil || string(card.Data) != want {
-			t.Errorf("level %d: %s, %v", f.Level(), card.Data, err)
-		}
+
+	f.Must(repairCards(ctx, f.Store, service))
+	if card, err := ann.Object(ctx, book.ID, "ida.vcf"); err != nil || string(card.Data) != sound {
+		t.Errorf("card = %q, %v; want %q", card.Data, err, sound)
 	}
 }

@@ -93,7 +93,7 @@ type Removed struct {
 	Mentions *Mentions `json:"mentions,omitempty"`
 	// The removal of an account, a domain or a site sets one of these.
 	KeptUntil time.Time `json:"kept_until,omitzero" help:"until when an administrator can restore it"`
-	Final     bool      `json:"final,omitempty" help:"it cannot be restored, because not all nodes are upgraded"`
+	Final     bool      `json:"final,omitempty" help:"it cannot be restored"`
 }
 
 // SetKept records the result of looking for what was removed among the things that can be restored.

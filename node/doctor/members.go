@@ -43,11 +43,9 @@ func (d *checkup) sickness(m raft.Member) (f health.Finding, sick bool) {
 		f.Found, f.Advice = health.Say("member-diverged"), health.Say("member-diverged-advice", m.ID)
 	case m.Fault != "" && !m.Full:
 		f.Found, f.Advice = web.Verbatim(withoutKind.Replace(m.Fault)), health.Say("member-fault-advice")
-	case len(unreachable) > 0 && m.LinkFault != "":
+	case len(unreachable) > 0:
 		f.Found = health.Say("member-link", m.ID, health.Listed(unreachable), m.LinkFault)
 		f.Advice = health.Say("member-link-advice")
-	case len(unreachable) > 0: // an earlier release gives no cause
-		f.Found, f.Advice = health.Say("quorum-link", m.ID, health.Listed(unreachable)), health.Say("member-link-advice")
 	case d.explainedElsewhere(m) || len(cluster.QuorumOf([]raft.Member{m}).Missing) == 0:
 		return f, false
 	case d.isOlderThanLeader(m):

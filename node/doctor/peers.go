@@ -43,7 +43,7 @@ func (d *checkup) askOthers(ctx context.Context, withSlow bool) []health.Finding
 		defer cancel()
 
 		if client := d.node.Raft.Client(); client != nil && m.ID != d.node.ID() && m.InContact() {
-			// Other checks report a silent node, and an earlier release has no such path.
+			// Other checks report a silent node.
 			_ = control.AskPeer(ctx, client, d.node.Raft.PeerURL(m.ID, pathFindings), withSlow, &found)
 		}
 		return found

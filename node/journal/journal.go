@@ -103,7 +103,7 @@ var ReadOnly = []string{"status", "trace", "verify", "doctor", "errand.show", "a
 	"calendar.list", "calendar.history", "contact.list", "contact.history",
 	"webhook.list", "webhook.log", "schedule.list",
 	"database.mail", "suppression.list",
-	"removal.list", "removal.final",
+	"removal.list",
 	"device.list", "dkim.list", "domain.check", "domain.dns", "domain.list",
 	"domain.provider.list", "domain.publish.plan", "domain.publish.status",
 	"factor.list", "fetch.list", "fetch.client.list", "move.show", "sieve.list", "sieve.get", "sieve.test",

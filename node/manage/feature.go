@@ -17,7 +17,7 @@ func (d *Directory) Feature() feature.Part {
 			"account.id", "account.limit.show", "account.list", "account.salt", "account.show", "alias.list",
 			"database.list", "database.totals", "device.list", "directory.totals",
 			"domain.list", "factor.list", "forward.list", "group.list", "group.show", "imap.submitters",
-			"imap.withheld", "password.list", "removal.final", "removal.list", "session.list",
+			"imap.withheld", "password.list", "removal.list", "session.list",
 			"sql.limits.show", "token.list", "vacation.show",
 		},
 		Changes: []string{

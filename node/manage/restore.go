@@ -40,9 +40,6 @@ func (d *Directory) restoreOperations() map[string]control.Operation {
 			"removal.list": control.Op(func(ctx context.Context, kind control.Named) ([]removal.Removal, error) {
 				return d.Store.Removals.List(ctx, kind.Name)
 			}),
-			"removal.final": control.Op(func(context.Context, control.Nothing) (map[string]bool, error) {
-				return map[string]bool{"final": d.Store.Level() < removal.Level}, nil
-			}),
 		})
 }
 

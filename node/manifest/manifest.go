@@ -319,7 +319,7 @@ func (a *Applier) plan(ctx context.Context, text string) (Applied, error) {
 		return Applied{}, err
 	}
 
-	steps, err := stepsBetween(now, wanted, operator.Target(accounts), a.Store.Level())
+	steps, err := stepsBetween(now, wanted, operator.Target(accounts))
 	return Applied{Changes: steps, Unapplied: unapplied(now, wanted)}, err
 }
 

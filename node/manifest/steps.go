@@ -20,12 +20,9 @@ import (
 	"trivet/storage/directory"
 )
 
-// setAliasLevel is the feature level from which an alias is changed in one step.
-const setAliasLevel = 12
-
 // stepsBetween returns the steps that change now into wanted, in dependency order. admin is the
-// target of the aliases that come with a new domain, and level is the cluster's feature level.
-func stepsBetween(now, wanted settingsText, admin string, level int) (steps []Step, err error) {
+// target of the aliases that come with a new domain.
+func stepsBetween(now, wanted settingsText, admin string) (steps []Step, err error) {
 	step := func(operation string, in any, format string, args ...any) {
 		input, marshalErr := json.Marshal(in)
 		if err == nil {
@@ -103,7 +100,7 @@ func stepsBetween(now, wanted settingsText, admin string, level int) (steps []St
 		if sameNames(old, targets) {
 			continue
 		}
-		// Validate first, so that the old alias is not removed in vain.
+		// Validate first, so that a dry run finds the mistake, and no earlier step is taken in vain.
 		if _, err := storage.WrittenAddress(address); err != nil {
 			return nil, err
 		}
@@ -113,11 +110,8 @@ func stepsBetween(now, wanted settingsText, admin string, level int) (steps []St
 			}
 		}
 		operation := "alias.add"
-		switch {
-		case there && level >= setAliasLevel:
+		if there {
 			operation = "alias.set"
-		case there:
-			step("alias.remove", control.Named{Name: address}, "remove the alias %s", address)
 		}
 		step(operation, manage.AliasChange{Address: address, Targets: targets}, "point the alias %s to %s",
 			address, strings.Join(targets, ", "))

@@ -134,9 +134,6 @@ func (s *Service) examine(ctx context.Context, source *upload) (*hosting.Deploym
 		paths[path] = storage.SiteFile{}
 	}
 	if len(source.Manifest) > 0 {
-		if s.Store.Level() < workers.Level {
-			return nil, notDeployed(errOldNodes)
-		}
 		paths[workers.ManifestFile] = storage.SiteFile{}
 	}
 	d, err := hosting.Interpret(paths, func(path string) ([]byte, error) {
@@ -150,9 +147,6 @@ func (s *Service) examine(ctx context.Context, source *upload) (*hosting.Deploym
 	}
 	if err != nil {
 		return nil, notDeployed(err)
-	}
-	if d.Manifest.AsWorkerd() && s.Store.Level() < workers.WorkerdLevel {
-		return nil, notDeployed(errWorkerdLevel)
 	}
 	d.Trusted = s.requireAdministrator(ctx, "deploy") == nil
 	return d, s.upstreams.checkUpstreams(ctx, d.Rules(), d.Trusted)

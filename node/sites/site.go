@@ -154,9 +154,6 @@ func (s *Service) checkHosts(ctx context.Context, hosts []string) error {
 		}
 		if wildcard {
 			hosts[i] = "*." + hosts[i]
-			if s.Store.Level() < proxyLevel {
-				return control.Invalid("host name "+hosts[i], "%w", errProxyLevel)
-			}
 		}
 		if hosting.Reserved(all, hosts[i]) || s.isNode(hosts[i]) {
 			return control.Invalid("host name "+hosts[i],

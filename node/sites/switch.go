@@ -94,9 +94,6 @@ func (s *Service) switchTo(
 	if err := s.checkLevel(ctx, to); err != nil {
 		return nil, err
 	}
-	if err := s.upstreams.checkLevel(to.Deployment.Config.Rules); err != nil { // it may come from a backup
-		return nil, err
-	}
 	result, err := s.compare(ctx, to)
 	if err != nil {
 		return nil, err

@@ -3,7 +3,6 @@ package sites
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -118,10 +117,3 @@ func (s *Service) bundle(
 	}
 	return runtime.Bundle(ctx, files, names, p.Entry, p.Bundling)
 }
-
-var errOldNodes = errors.New("a Workers project needs this version on every node; " +
-	"finish the upgrade, and see 'trivet cluster status'")
-
-var errWorkerdLevel = fmt.Errorf("this release builds Workers for feature level %d, which a node cannot run yet; "+
-	"finish the upgrade (see 'trivet cluster status'), or deploy with the earlier release's trivet",
-	workers.WorkerdLevel)

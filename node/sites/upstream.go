@@ -29,14 +29,6 @@ var errItself = fmt.Errorf("%w: it is this server itself", egress.ErrRefused)
 
 var errSocket = fmt.Errorf("%w: only an administrator may name a Unix socket", egress.ErrRefused)
 
-// proxyLevel is the feature level of wildcards, HTTP on Unix sockets and upstreams' own certificates.
-const proxyLevel = 10
-
-var errProxyLevel = fmt.Errorf("this needs feature level %d; upgrade all nodes", proxyLevel)
-
-// exceptLevel is the feature level from which sites know except, and root without proxy. An earlier node would fail the whole site.
-const exceptLevel = 20
-
 // upstreams decides where the proxies may connect.
 type upstreams struct {
 	*replica.Replica
@@ -112,10 +104,6 @@ func isLocal(a netip.Addr) bool {
 
 // checkUpstreams rejects, at configuration time, upstreams that the dialers would refuse later.
 func (s upstreams) checkUpstreams(ctx context.Context, list []*rules.Rule, trusted bool) error {
-	if err := s.checkLevel(list); err != nil {
-		return err
-	}
-
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	for _, rule := range list {
@@ -123,23 +111,10 @@ func (s upstreams) checkUpstreams(ctx context.Context, list []*rules.Rule, trust
 			return control.Invalid("root "+rule.Root, "%w", err)
 		}
 		for _, u := range rule.Upstreams {
-			if (rule.TLS != nil || u.Host == "" && rule.Root == "") && s.Store.Level() < proxyLevel {
-				return control.Invalid("upstream "+u.String(), "%w", errProxyLevel)
-			}
 			if err := s.checkUpstream(ctx, u, trusted); errors.Is(err, egress.ErrRefused) {
 				return control.Invalid("upstream "+u.String(), "%w", err)
 			}
 		}
-	}
-	return nil
-}
-
-// checkLevel rejects rules that some node could not read.
-func (s upstreams) checkLevel(list []*rules.Rule) error {
-	if s.Store.Level() < exceptLevel && slices.ContainsFunc(list, func(rule *rules.Rule) bool {
-		return rule.Except != nil || rule.Root != "" && rule.Upstreams == nil
-	}) {
-		return control.Invalid("read the rules", "except, and root without proxy, need feature level %d; upgrade all nodes", exceptLevel)
 	}
 	return nil
 }

@@ -10,9 +10,6 @@ import (
 	"trivet/storage"
 )
 
-// providerLevel is the feature level from which every node, and so any leader, uses DNS providers.
-const providerLevel = 9
-
 // Provider describes the DNS provider of a zone. It never includes the credentials.
 type Provider struct {
 	Zone        string   `json:"zone"`
@@ -60,11 +57,6 @@ func (z *Zones) providers() dnsprovider.Store {
 // setProvider stores a provider once it has accepted the credentials.
 func (z *Zones) setProvider(ctx context.Context, in ProviderRequest) (Provider, error) {
 	const op = "set the DNS provider"
-	if z.Store.Level() < providerLevel {
-		return Provider{}, &storage.Error{Op: op, Kind: storage.KindUnavailable,
-			Err:  errors.New("not all nodes run a release that supports DNS providers"),
-			Hint: "upgrade them first; see 'trivet cluster status'"}
-	}
 	p, err := z.providers().New(dnsprovider.Provider{Zone: in.Name, Kind: in.Kind,
 		Server: in.Server, NameServers: in.NameServer}, in.Credentials)
 	if err != nil {

@@ -252,12 +252,3 @@ func TestProviderOfRenamedAndRemovedDomain(t *testing.T) {
 		t.Errorf("with another domain in the zone: %+v", got)
 	}
 }
-
-func TestProviderNeedsItsLevel(t *testing.T) {
-	r := nodetest.Open(t) // its level has not been raised
-	defer r.Store.Close()
-	_, err := New(r, nil).setProvider(t.Context(), ProviderRequest{})
-	if err == nil || !strings.Contains(err.Error(), "upgrade") {
-		t.Errorf("got %v", err)
-	}
-}

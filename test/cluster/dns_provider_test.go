@@ -22,11 +22,8 @@ func TestDNSProviderOnThreeNodes(t *testing.T) {
 	flags := []string{"--resolver", dns.Address, "--hostname", "mail." + domain}
 	c := newClusterWithFlags(t, flags)
 	first, second, third := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-	second.Wait("accepting the provider", func() bool { // once the feature level is raised
-		_, err := second.Try(knot.Key, "domain", "provider", "set", domain, "rfc2136", "--credentials", "-",
-			"--server", dns.Address, "--name-server", dns.Address)
-		return err == nil
-	})
+	second.Command(knot.Key, "domain", "provider", "set", domain, "rfc2136", "--credentials", "-",
+		"--server", dns.Address, "--name-server", dns.Address)
 	third.Command("", "domain", "publish", domain, "--apply")
 	dns.Want(domain, "TXT", "v=spf1 mx -all", "verification=1")
 	dns.Want(domain, "MX", "10 mail."+domain+".")

@@ -25,7 +25,7 @@ type action struct {
 	input    func(c *call, f form) (any, error)
 	// sure is the catalogue key of a confirmation question. The subject, if any, is its argument.
 	sure string
-	// restorable adds to the question whether the removal can be undone.
+	// restorable adds to the question that the removal can be undone.
 	restorable bool
 	show       bool   // show the operation's result
 	gone       string // redirect target if the page's subject no longer exists afterwards

@@ -387,11 +387,7 @@ func (a *Admin) ask(w http.ResponseWriter, c *call, act action, f form) error {
 		s.Question = c.T(act.sure, act.subject(f))
 	}
 	if act.restorable {
-		note, err := c.RemovalNote()
-		if err != nil {
-			return err
-		}
-		s.Question += " " + note
+		s.Question += " " + c.T("removed.undo")
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Values)) {
 		for _, value := range f.Values[name] {

@@ -415,22 +415,17 @@ func TestSure(t *testing.T) {
 		}
 		before := len(*b.asked)
 		_, body := b.post("/admin/queue?state=held", "do", name, "id", "77", "id", "78", "address", "ann@example.org", "name", "x", "domain", "example.org", "node", "n2")
-		if act.restorable {
-			before++ // for removal.final
-		}
 		if len(*b.asked) != before || !strings.Contains(body, `name="sure" value="1"`) || !strings.Contains(body, `name="id" value="78"`) || !strings.Contains(body, `name="do" value="`+name+`"`) {
 			t.Errorf("%s is not asked for:\n%s", name, body)
 		}
 	}
 }
 
-func TestQuestionSaysWhetherRemovalIsFinal(t *testing.T) {
+func TestQuestionSaysThatRemovalCanBeUndone(t *testing.T) {
+	const want = "undo this for a week"
 	b := newBench(t).as("root@example.org")
-	for answer, want := range map[string]string{`{"final":true}`: "cannot be undone", "{}": "undo this for a week"} {
-		b.answers["removal.final"] = answer
-		if _, body := b.post("/admin/accounts", "do", "account-remove", "address", "ann@example.org"); !strings.Contains(body, want) {
-			t.Errorf("with %s, the question lacks %q", answer, want)
-		}
+	if _, body := b.post("/admin/accounts", "do", "account-remove", "address", "ann@example.org"); !strings.Contains(body, want) {
+		t.Errorf("the question lacks %q:\n%s", want, body)
 	}
 }
 

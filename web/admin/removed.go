@@ -34,12 +34,3 @@ func (c *call) loadRemoved(kind string) error {
 	}
 	return c.ask("removal.list", object{"name": kind}, &c.Removed)
 }
-
-// RemovalNote returns the sentence that says whether a removal can be undone.
-func (c *call) RemovalNote() (string, error) {
-	var removal struct{ Final bool }
-	if err := c.ask("removal.final", object{}, &removal); err != nil || removal.Final {
-		return c.T("removed.final"), err
-	}
-	return c.T("removed.undo"), nil
-}

@@ -147,8 +147,8 @@ func (a *rsvp) answer(ctx context.Context) (actionResult, error) {
 	return actionResult{Action: "answered", Undo: []string{undo.Encode()}}, nil
 }
 
-// answerByMailOnly answers an invitation that no calendar can store, because it is malformed, the
-// cluster has older nodes, or the calendar is closed to the visitor.
+// answerByMailOnly answers an invitation that no calendar can store, because it is malformed or
+// the calendar is closed to the visitor.
 func (a *rsvp) answerByMailOnly(ctx context.Context) (actionResult, error) {
 	i, from := a.invitation, mail.Address{Name: a.invitation.party.Name, Address: a.own[0].Address}
 	if g := i.ownGuest(a.own); g != nil {

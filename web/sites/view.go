@@ -30,7 +30,6 @@ type view struct {
 	Server server
 
 	Removed []removedSite
-	Removal struct{ Final bool }
 
 	Site          *describedSite
 	Tab           string
@@ -125,8 +124,5 @@ func (p *pages) load(r *http.Request, v *web.Visit, data *view) error {
 	}
 	err := p.backend.Operate(r.Context(), v.Account, "site.log", in, &data.Log)
 	slices.Reverse(data.Log.Entries)
-	if err == nil && v.Account.Admin {
-		err = p.backend.Operate(r.Context(), v.Account, "removal.final", input{}, &data.Removal)
-	}
 	return err
 }

@@ -17,8 +17,6 @@ import (
 const (
 	// settingPreferred names the replicated ID of the node that should lead.
 	settingPreferred = "cluster.preferred-leader"
-	// preferLevel is the feature level from which every leader heeds the preferred leader.
-	preferLevel = 16
 	// maxPreferredLag is how far that node may be behind. Writes would wait for it to catch up.
 	maxPreferredLag = time.Second
 
@@ -55,11 +53,8 @@ func (p part) setPreferred(ctx context.Context, name string) error {
 		return replica.StorageError(err)
 	}
 
-	switch {
-	case find(members, id).Replica:
+	if find(members, id).Replica {
 		return control.Invalid(opPrefer, "%s is a replica, which never leads; choose a voter", id)
-	case p.Store.Level() < preferLevel:
-		return &storage.Error{Op: opPrefer, Kind: storage.KindUnavailable, Hint: "finish the upgrade of all nodes"}
 	}
 	return p.SaveSetting(ctx, settingPreferred, id)
 }
