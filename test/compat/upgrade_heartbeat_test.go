@@ -112,6 +112,7 @@ func TestUpgradeBehindKeepalived(t *testing.T) {
 		holder.Binary = ""
 	})
 	holder.Start()
+	v.configuration(holder, "fall 4") // the heartbeat has changed, and the running configuration is outdated
 	load.advance(20)
 
 	var plugIn func()
@@ -150,10 +151,7 @@ func (v *virtualAddress) install(old string) {
 
 	home := harness.NewClient(v.t, "keepalived")
 	for i, n := range v.Nodes {
-		recipe := decode[struct{ Configuration string }](v.t, n.Command("", "cluster", "failover", "keepalived", v.address))
-		harness.WantAll(v.t, recipe.Configuration, "fall 2")
-
-		file := home.Write(fmt.Sprint(i), recipe.Configuration)
+		file := home.Write(fmt.Sprint(i), v.configuration(n, "fall 2"))
 		daemon := home.Start("ip", "netns", "exec", n.Netns, "keepalived", "--dont-fork", "--log-console", "--no-syslog",
 			"--vrrp", "--use-file", file, "--pid", file+".pid", "--vrrp_pid", file+".vrrp")
 		v.t.Cleanup(func() {
@@ -163,6 +161,14 @@ func (v *virtualAddress) install(old string) {
 			}
 		})
 	}
+}
+
+// configuration returns the keepalived.conf that a node generates, which must have the text want.
+func (v *virtualAddress) configuration(n *harness.Node, want string) string {
+	v.t.Helper()
+	recipe := decode[struct{ Configuration string }](v.t, n.Command("", "cluster", "failover", "keepalived", v.address))
+	harness.WantAll(v.t, recipe.Configuration, want)
+	return recipe.Configuration
 }
 
 // holders returns the nodes whose machines have the address.
