@@ -65,7 +65,6 @@ func TestSiteForm(t *testing.T) {
 func TestSiteFormUsesOutbox(t *testing.T) {
 	t.Parallel()
 	n := harness.NewSiteNode(t)
-	n.AwaitOutboxLevel()
 	harness.SiteDeploy(n, siteWithForm)
 	n.Command("", "account", "quota", "admin@"+domain, "--size", "1")
 	harness.NewSiteVisitor(n).Post("/contact", "name=Ann").Is(303)

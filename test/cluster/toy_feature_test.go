@@ -59,7 +59,6 @@ func TestToyFeature(t *testing.T) {
 	n.Start()
 	t.Cleanup(n.Stop)
 	n.Command(password, "account", "add", ann, "--password-stdin")
-	n.AwaitOutboxLevel()
 	n.Command("", "note", ann, "milk")
 	n.Caller(t).Enter("ann", password).Until("/notes", "milk: filed")
 

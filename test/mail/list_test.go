@@ -30,10 +30,6 @@ func TestListWithMembersElsewhere(t *testing.T) {
 	n.Start()
 	t.Cleanup(n.Stop)
 	w.Publish(n, "lists.example")
-	n.Wait("at the newest level", func() bool {
-		s, err := n.Status()
-		return err == nil && s.Level >= 5
-	})
 	n.Command("", "group", "add", team, admin, "bob@members.example", "cat@members.example",
 		"--name", "The team", "--senders", "anyone", "--owner", admin)
 

@@ -200,8 +200,6 @@ func TestImportTrains(t *testing.T) {
 	t.Parallel()
 	accounts := []string{"mbox", "maildir", "append"}
 	c := harness.NewCluster(t, 3, accounts...)
-	c.Nodes[0].AwaitOutboxLevel()
-	c.Settle()
 	n := harness.Office{Node: c.Nodes[1]}
 	const each = 40
 	folders := map[string][]string{"Sent": {"To: person0@host0.example\r\nIn-Reply-To: <taste-0-false@elsewhere.example>\r\n\r\nYes\r\n"}}

@@ -37,12 +37,7 @@ func newEdgeCluster(t *testing.T, size int, records ...string) *harness.Cluster 
 	t.Helper()
 	need.Program(t, "swaks")
 	z := harness.NewZone(t, append(senderRecords(), records...)...)
-	c := harness.StartCluster(t, size, harness.ClusterOptions{Flags: []string{"--resolver", z.Address}, More: []string{"https"}}, "ann")
-	c.Nodes[0].Wait("at the newest level", func() bool {
-		s, err := c.Nodes[0].Status()
-		return err == nil && s.Level >= 3
-	})
-	return c
+	return harness.StartCluster(t, size, harness.ClusterOptions{Flags: []string{"--resolver", z.Address}, More: []string{"https"}}, "ann")
 }
 
 // Greylisting: a first contact that looks wrong is put off, and let in when it comes again, at whatever node. One that

@@ -19,8 +19,6 @@ func buildReport(n int, account string) harness.Mail {
 func TestWeightsAreLearned(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3, "ann", "bob", "cy")
-	c.Nodes[0].AwaitOutboxLevel()
-	c.Settle()
 	n := harness.Office{Node: c.Nodes[1]}
 	const reports = 10
 	expect := func(account string, texts ...string) {

@@ -22,7 +22,6 @@ func TestNemesisOfSQLMail(t *testing.T) {
 	}
 	c, clocks := harness.NewTormented(t, long)
 	const name = "postgresql"
-	c.Nodes[0].AwaitOutboxLevel()
 	createDatabaseIn(c, "postgresql", name)
 	d := harness.MailShop{Node: c.Nodes[0]}.Connect(name)
 	d.Command("", "database", "outbox", name, "--send-from", "eve@"+domain)

@@ -400,7 +400,6 @@ func TestTrialOnAFollower(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{})
 	leader := c.Leader()
-	leader.AwaitOutboxLevel()
 	u := uploader{harness.Visitor{Office: harness.Office{Node: c.Nodes[(slices.Index(c.Nodes, leader)+1)%3]}}}
 
 	u.Run("database add shop --dialect postgresql --owner admin@" + harness.Domain)

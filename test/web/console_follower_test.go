@@ -17,7 +17,6 @@ func TestPreviewThroughAFollower(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}})
 	leader := c.Leader()
-	leader.AwaitOutboxLevel()
 	follower := c.Nodes[(slices.Index(c.Nodes, leader)+1)%3]
 	for _, dialect := range []string{"sqlite", "postgresql"} {
 		t.Run(dialect, func(t *testing.T) {

@@ -24,7 +24,6 @@ type consoleShop struct {
 func TestBrowserConsoleBesideAnotherClient(t *testing.T) {
 	t.Parallel()
 	n, _ := harness.NewTLSNode(t, "--resolver", "off")
-	n.AwaitOutboxLevel()
 	n.Command("", "database", "add", "shop", "--dialect", "postgresql", "--owner", "admin@"+domain)
 	n.Command("", "database", "outbox", "shop", "--send-from", "admin@"+domain)
 	n.Command("", "sql", "-d", "shop", "-c", `CREATE TYPE speed AS ENUM ('post', 'express');

@@ -46,15 +46,7 @@ func NewMailShop(t *testing.T) MailShop {
 	n.Start()
 	t.Cleanup(n.Stop)
 	w.Publish(n, Domain)
-	n.AwaitOutboxLevel()
 	return MailShop{n, w, far}
-}
-
-func (n *Node) AwaitOutboxLevel() {
-	n.Wait("at level 10", func() bool {
-		s, err := n.Status()
-		return err == nil && s.Level >= 10
-	})
 }
 
 // MailDB is a connection to a database that has an account of the same name.
