@@ -33,9 +33,9 @@ func Changes(ctx context.Context, dir datadir.Dir) (lines []string, err error) {
 		return nil, err
 	}
 
-	t := &trial{store: store, changedZones: changedZones(tz.Machine())}
-	if original := originalOf(dir); original != "" {
-		err = errors.Join(t.oldRelease(dir, original), t.defaults(ctx, original))
+	t := &trial{store: store, original: originalOf(dir), changedZones: changedZones(tz.Machine())}
+	if t.original != "" {
+		err = errors.Join(t.oldRelease(dir, t.original), t.defaults(ctx, t.original))
 	}
 
 	lines, runErr := t.run(ctx)
@@ -66,6 +66,7 @@ type trial struct {
 	store *storage.Store
 	lines []string
 
+	original     datadir.Dir // the node whose copy this is, if it is known
 	changedZones []string
 	checkTime    time.Duration // spent on CHECK constraints
 }

@@ -59,7 +59,7 @@ func (d definitions) fails(object string, problem error) {
 func (d definitions) compile(ctx context.Context, object, sql string) (compiles bool) {
 	_, err := d.session.Describe(ctx, sql)
 	isUnpopulated := database.StateOf(err) == "55000" // a materialized view
-	if err != nil && !isUnpopulated {
+	if err != nil && !isUnpopulated && !d.failsAlready(ctx, sql, err) {
 		d.fails(object, err)
 	}
 	return err == nil || isUnpopulated

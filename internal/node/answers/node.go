@@ -80,6 +80,21 @@ func (n Node) ask(ctx context.Context, q *Query, limit time.Duration) answer {
 	return a
 }
 
+// Refusal returns the SQLSTATE with which the node refuses to prepare an operator's statement, or "". It runs nothing.
+func (n Node) Refusal(ctx context.Context, database, sql string) string {
+	conn, err := n.connect(ctx, &Query{database: database})
+	if err != nil {
+		return ""
+	}
+	defer conn.Close(ctx)
+
+	_, err = conn.Prepare(ctx, "", sql, nil)
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return refusal.Code
+	}
+	return ""
+}
+
 var errNoLogin = errors.New("its owner cannot log in to the copy")
 
 func (n Node) connect(ctx context.Context, q *Query) (*pgconn.PgConn, error) {
