@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"trivet/node/health"
 	"trivet/node/journal"
@@ -24,15 +23,12 @@ type fixture struct {
 	ctx context.Context
 }
 
-func newFixture(t *testing.T, level int) fixture {
+func newFixture(t *testing.T) fixture {
 	t.Parallel()
 	r := nodetest.Open(t)
 	f := fixture{New(r, journal.New(r)), t, t.Context()}
-	f.must(r.OpenLog(func(*raft.Config) error { return nil }))
-	t.Cleanup(func() { f.must(r.Close()) })
-	r.Attach(func(time.Duration, error) {})
-	f.must(r.WaitReady(f.ctx))
-	f.must(r.Store.RaiseLevel(f.ctx, level))
+	nodetest.Start(t, r, func(*raft.Config) error { return nil })
+
 	_, err := r.Store.CreateDomain(f.ctx, "example.org")
 	f.must(err)
 	return f

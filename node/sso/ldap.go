@@ -15,8 +15,6 @@ type LDAP struct {
 	ldap.Settings
 }
 
-func (l LDAP) needsNewLevel() bool { return l.NestedGroups }
-
 func (l LDAP) try(context.Context, string) error {
 	conn, err := ldap.Dial(l.Settings)
 	if err != nil {

@@ -20,8 +20,6 @@ type OIDC struct {
 	openid.Settings
 }
 
-func (o OIDC) needsNewLevel() bool { return o.NestedGroups || len(o.HostedDomains) > 0 }
-
 func (o OIDC) try(ctx context.Context, callback string) error {
 	if len(o.Rights) > 0 && !o.SendsGroups() {
 		return errors.New(`tokens from Google list no groups; remove the rights with --right "", ` +

@@ -13,7 +13,6 @@ import (
 	"trivet/auth/openid"
 	"trivet/internal/testkit/idptest"
 	"trivet/node/control"
-	"trivet/storage"
 )
 
 const (
@@ -50,7 +49,7 @@ func (f fixture) enters(p *idptest.Provider, who idptest.Claims, want string) {
 }
 
 func TestGroupsOverageKeepsRights(t *testing.T) {
-	f := newFixture(t, storage.Level)
+	f := newFixture(t)
 	var log bytes.Buffer
 	f.Log = slog.New(slog.NewTextHandler(&log, nil)) // the store and the log keep their own
 	p, ann := f.withProvider(idptest.Entra), user("s-ann", "ann")
@@ -74,7 +73,7 @@ func TestGroupsOverageKeepsRights(t *testing.T) {
 }
 
 func TestChangedIssuer(t *testing.T) {
-	f := newFixture(t, storage.Level)
+	f := newFixture(t)
 	p := f.withProvider(idptest.Keycloak)
 	for sub, name := range map[string]string{annID: "ann", "2": "bob", "3": "cy"} {
 		f.enters(p, user(sub, name), name)
@@ -94,15 +93,13 @@ func TestChangedIssuer(t *testing.T) {
 }
 
 func TestEntraLinksSurviveAnotherClient(t *testing.T) {
-	f := newFixture(t, newLevel-1)
-	p, ann := f.withProvider(idptest.Entra), user("for-one", "ann").With(idptest.Claims{"oid": annID})
-	f.enters(p, ann, "ann")
-	p = f.withProvider(idptest.Entra) // a changed issuer works at this level too
+	f := newFixture(t)
+	p, ann := f.withProvider(idptest.Entra), user("for-one", "ann")
 	f.enters(p, ann, "ann")
 	link, err := f.Store.Identities.LinkOf(f.ctx, kindOIDC, "ann@example.org")
-	f.has([]any{link.Subject, err}, " for-one <nil>") // as the earlier release expects it
+	f.has([]any{link.Subject, err}, " for-one <nil>") // as earlier releases stored it
 
-	f.must(f.Store.RaiseLevel(f.ctx, newLevel))
+	ann = ann.With(idptest.Claims{"oid": annID})
 	f.enters(p, ann, "ann")
 	f.must(f.set(kindOIDC, object{"client_id": "two"}))
 	f.enters(p, ann.With(idptest.Claims{"sub": "for-two"}), "ann")
@@ -110,7 +107,7 @@ func TestEntraLinksSurviveAnotherClient(t *testing.T) {
 }
 
 func TestExpiredSecretIsReported(t *testing.T) {
-	f := newFixture(t, storage.Level)
+	f := newFixture(t)
 	p := f.withProvider(idptest.Entra)
 	p.SetSecret("next")
 	f.checkAll(f.ctx, true) // before anybody logs in
@@ -130,7 +127,7 @@ func TestExpiredSecretIsReported(t *testing.T) {
 }
 
 func TestAudienceOfAllClientsIsReported(t *testing.T) {
-	f := newFixture(t, storage.Level)
+	f := newFixture(t)
 	f.withProvider(idptest.Keycloak)
 	f.must(f.set(kindOIDC, object{"audience": []string{"account"}}))
 	f.reports("every Keycloak client")

@@ -9,11 +9,10 @@ import (
 	"trivet/auth"
 	"trivet/auth/issuer"
 	"trivet/internal/auth/oauth"
-	"trivet/storage"
 )
 
 func TestDeviceTokens(t *testing.T) {
-	f := newFixture(t, storage.Level)
+	f := newFixture(t)
 	f.withDirectory("ann")
 	_, err := f.enableOAuth(f.ctx, OAuth{"https://mail.example.org"})
 	f.must(err)

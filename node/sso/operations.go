@@ -73,7 +73,6 @@ func (s *Service) Operations() map[string]control.Operation {
 
 type settings interface {
 	rightsOf(groups []string) (rights, error)
-	needsNewLevel() bool
 	// try tests the server. callback is the domain's redirect URI.
 	try(ctx context.Context, callback string) error
 }
@@ -93,10 +92,6 @@ func setter[S settings](s *Service, kind string) control.Operation {
 		}
 		if err = json.Unmarshal(request, &value); err == nil {
 			_, err = value.rightsOf(nil)
-		}
-		if err == nil && value.needsNewLevel() && s.Store.Level() < newLevel {
-			err = fmt.Errorf("nested groups and hosted domains need feature level %d; "+
-				"upgrade all nodes", newLevel)
 		}
 		if err == nil {
 			err = value.try(ctx, s.callback(at))

@@ -1,6 +1,7 @@
 package sso
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,7 @@ func idOf(subject string) string {
 var uuid = regexp.MustCompile(`^(?i)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
 // admitOpenID is [Service.admit] for a person who may be linked under an earlier subject. It moves
-// that link to the current subject, once the cluster can.
+// that link to the current subject.
 func (s *Service) admitOpenID(
 	ctx context.Context, p provider, who auth.Person,
 ) (storage.Account, error) {
@@ -35,21 +36,14 @@ func (s *Service) admitOpenID(
 	if err != nil {
 		return storage.Account{}, err
 	}
-	canMove := s.Store.Level() >= newLevel
-	if canMove && who.GlobalSubject != "" {
-		who.Subject = who.GlobalSubject
-	}
-	switch {
-	case link.Subject == "", link.Subject == who.Subject:
-	case canMove:
-		err = s.Store.Identities.MoveLinks(ctx, p.source,
-			identity.Move{From: link.Subject, To: who.Subject})
+
+	who.Subject = cmp.Or(who.GlobalSubject, who.Subject)
+	if link.Subject != "" && link.Subject != who.Subject {
+		err := s.Store.Identities.MoveLinks(ctx, p.source, identity.Move{From: link.Subject, To: who.Subject})
 		s.journal.NoteChange(kindOIDC, Relink.Name, link.Address, err)
-	default:
-		who.Subject = link.Subject
-	}
-	if err != nil {
-		return storage.Account{}, err
+		if err != nil {
+			return storage.Account{}, err
+		}
 	}
 	return s.admit(ctx, p.source, p.settings.Policy, who)
 }

@@ -24,10 +24,6 @@ const (
 	kindLDAP = "ldap"
 )
 
-// newLevel is the feature level from which the cluster records suspensions and the status of
-// providers, and moves links. Earlier releases ignore the settings that came with it.
-const newLevel = 9
-
 // Service provides single sign-on on a node.
 type Service struct {
 	*replica.Replica

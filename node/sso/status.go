@@ -40,7 +40,7 @@ func errorText(err error) string {
 // setStatus changes the status of a provider. It writes nothing if that makes no difference.
 func (s *Service) setStatus(ctx context.Context, at storage.IdentitySource, change func(*status)) {
 	now, err := s.source(ctx, at.Kind, at.Domain, new(struct{}))
-	if err != nil || !bytes.Equal(now.Settings, at.Settings) || s.Store.Level() < newLevel {
+	if err != nil || !bytes.Equal(now.Settings, at.Settings) {
 		return
 	}
 	st := statusOf(now)

@@ -23,13 +23,9 @@ func (s *Service) suspensionOf(a storage.Account, subject string) suspension {
 }
 
 // begin disables the account, which closes its connections, and reports whether it was enabled.
-// Below [newLevel] the cause is not recorded, so only an administrator can enable it again.
 func (s suspension) begin(ctx context.Context) (done bool, err error) {
-	switch {
-	case s.account.Disabled:
+	if s.account.Disabled {
 		return false, nil
-	case s.store.Level() < newLevel:
-		return s.note("account.disable", s.store.SetDisabled(ctx, s.account.Address, true))
 	}
 	return s.note("account.disable", s.store.Identities.Suspend(ctx, s.link))
 }

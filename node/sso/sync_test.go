@@ -71,7 +71,7 @@ func (f fixture) credentials(user string) int {
 }
 
 func TestLeaversAndTheirReturn(t *testing.T) {
-	f := newFixture(t, storage.Level)
+	f := newFixture(t)
 	d := f.withDirectory("ann", "bob", "cy")
 	for _, c := range []struct {
 		attribute  string
@@ -106,7 +106,7 @@ func TestLeaversAndTheirReturn(t *testing.T) {
 }
 
 func TestLoginEndsASuspension(t *testing.T) {
-	f := newFixture(t, storage.Level)
+	f := newFixture(t)
 	d := f.withDirectory("cy")
 	d.Set(cyDN, "userAccountControl", "514")
 	f.syncs("[cy@example.org] []")
@@ -118,7 +118,7 @@ func TestLoginEndsASuspension(t *testing.T) {
 }
 
 func TestAdministratorsDecisionStays(t *testing.T) {
-	f := newFixture(t, storage.Level)
+	f := newFixture(t)
 	d := f.withDirectory("ann", "bob", "cy", "di", "trivet")
 	f.must(f.Store.SetDisabled(f.ctx, "ann@example.org", true)) // before the directory
 	for _, dn := range []string{annDN, bobDN, cyDN} {
@@ -141,7 +141,7 @@ func TestAdministratorsDecisionStays(t *testing.T) {
 }
 
 func TestAccountsThatNeverLoggedInByLDAP(t *testing.T) {
-	f := newFixture(t, storage.Level)
+	f := newFixture(t)
 	d := f.withDirectory()
 	for _, user := range []string{"bob", "cy", "local", "off", "old"} {
 		_, err := f.Store.CreateAccount(f.ctx, storage.NewAccount{Address: user + "@example.org",
@@ -158,7 +158,7 @@ func TestAccountsThatNeverLoggedInByLDAP(t *testing.T) {
 }
 
 func TestSyncStopsBeforeItDisablesMostAccounts(t *testing.T) {
-	f := newFixture(t, storage.Level)
+	f := newFixture(t)
 	d := f.withDirectory("ann", "bob", "cy", "di")
 	d.Set(annDN, "mail")
 	d.Set(bobDN, "mail")
@@ -183,7 +183,7 @@ func TestSyncStopsBeforeItDisablesMostAccounts(t *testing.T) {
 }
 
 func TestOutageIsReportedUntilItEnds(t *testing.T) {
-	f := newFixture(t, storage.Level)
+	f := newFixture(t)
 	d := f.withDirectory("ann")
 	d.Set(idptest.Staff("trivet"), "pwdLastSet", "0")
 	f.has(f.Findings(f.ctx, true)[0].Found, "must be changed")

@@ -150,7 +150,7 @@ func (m *MailImport) journalFile(ctx context.Context, dir datadir.Dir, src migra
 
 	var id int64
 	err := control.NewClient(dir).Ask(ctx, "account.id", control.Named{Name: m.To.Address}, &id)
-	if err != nil && storage.KindOf(err) == storage.KindNotFound { // an older node, or Open explains it
+	if err != nil && storage.KindOf(err) == storage.KindNotFound { // Open explains it
 		return byAddress, nil
 	}
 	if err != nil {

@@ -5,7 +5,6 @@ package entrance
 import (
 	"trivet/internal/mail/submit"
 	"trivet/node/replica"
-	"trivet/storage"
 )
 
 // SRSKey names the shared secret of the Sender Rewriting Scheme.
@@ -31,6 +30,4 @@ func New(r *replica.Replica) *submit.Service {
 }
 
 // UnsubscribeLinks reports whether the members of groups get personal links with which to leave.
-func UnsubscribeLinks(r *replica.Replica) bool {
-	return r.Store.Level() >= storage.GroupLinkLevel && r.LinkHost() != ""
-}
+func UnsubscribeLinks(r *replica.Replica) bool { return r.LinkHost() != "" }
