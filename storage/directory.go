@@ -44,8 +44,6 @@ const (
 	SendersMembers = directory.SendersMembers
 	SendersListed  = directory.SendersListed
 
-	GroupLinkLevel = directory.GroupLinkLevel
-
 	MaxVacationText      = directory.MaxVacationText
 	DefaultVacationEvery = directory.DefaultVacationEvery
 
@@ -56,12 +54,12 @@ const (
 	FactorTOTP    = directory.FactorTOTP
 	FactorPasskey = directory.FactorPasskey
 
-	PendingLogin   = directory.PendingLogin
-	PendingTOTP    = directory.PendingTOTP
-	PendingPasskey = directory.PendingPasskey
-	PendingSetup   = directory.PendingSetup
+	PendingLogin    = directory.PendingLogin
+	PendingTOTP     = directory.PendingTOTP
+	PendingPasskey  = directory.PendingPasskey
+	PendingSetup    = directory.PendingSetup
 	MaxAliasTargets = directory.MaxAliasTargets
-	MaxForwards = directory.MaxForwards
+	MaxForwards     = directory.MaxForwards
 )
 
 // CanonicalDomain calls [directory.CanonicalDomain].

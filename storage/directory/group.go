@@ -266,9 +266,6 @@ func applyRemoveGroup(t *engine.Tx, b Named) (any, error) {
 	})
 }
 
-// GroupLinkLevel is the first feature level at which members can unsubscribe by a link.
-const GroupLinkLevel = 5
-
 // GroupsOf lists the groups that contain a canonical address, directly or through nested groups.
 func (s *People) GroupsOf(ctx context.Context, address string) ([]string, error) {
 	return engine.List(ctx, s.engine, membership.Around("?1")+`SELECT address FROM around JOIN mail_group USING (address) WHERE address <> ?1 ORDER BY 1`,

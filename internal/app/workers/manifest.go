@@ -22,8 +22,6 @@ const (
 	ManifestFile = ".build/manifest.json"
 	// Program is the name of the bundled application, beside the manifest.
 	Program = "program"
-	// Level is the feature level from which all nodes read manifests.
-	Level = 10
 	// WorkerdLevel is the feature level from which all nodes know [Manifest.Workerd].
 	WorkerdLevel = 12
 	// MaxSize is the size limit in bytes of an encoded manifest.
