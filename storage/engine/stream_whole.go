@@ -148,8 +148,6 @@ type (
 	// StreamParts splits the output of [Machine.StreamWhole] into parts, whose concatenation is the
 	// stream. Its Next method returns the next part, or io.EOF after StreamEnd.
 	StreamParts = statedir.Parts
-	// StreamPart is the header of a stream, one file in it, or its end.
-	StreamPart = statedir.Part
 )
 
 // The names of the parts that are not files.

@@ -15,34 +15,12 @@ import (
 	"trivet/storage/search"
 )
 
-// Aliases of package search's types, for callers of [Store.Narrow].
-type (
-	// SearchQuery describes the text that a message must contain.
-	SearchQuery = search.Query
-	// SearchField is a part of a message that is searched by itself.
-	SearchField = search.Field
-)
-
-// The fields of a [SearchQuery].
-const (
-	SearchText       = search.Text
-	SearchSubject    = search.Subject
-	SearchAddresses  = search.Addresses
-	SearchSender     = search.Sender
-	SearchRecipients = search.Recipients
-	SearchBody       = search.Body
-	SearchFiles      = search.Files
-)
+// SearchQuery describes the text that a message must contain.
+type SearchQuery = search.Query
 
 // SearchFileMark is a token in the indexed text of every message with an attachment, image or
-// enclosed message. It is in [SearchFiles] only if [message.Part.HasFile] is true.
+// enclosed message. It is in [search.Files] only if [message.Part.HasFile] is true.
 const SearchFileMark = filter.FileMark
-
-// Limits on the text searched in one message, both by the index and by exact matching.
-const (
-	MaxSearchHeader = filter.MaxHeader // bytes of a header
-	MaxSearchHTML   = filter.MaxHTML   // bytes of text taken from one HTML part
-)
 
 // Narrow returns, in ascending order, the UIDs in a mailbox that may match q or are not yet indexed
 // on this node. ok is false if the index cannot narrow the search.
@@ -322,7 +300,7 @@ func indexPart(
 	if p.Subtype != "html" {
 		return add.Reader(ctx, search.Body, text())
 	}
-	visible := message.TextFromHTML(text(), MaxSearchHTML)
+	visible := message.TextFromHTML(text(), filter.MaxHTML)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
