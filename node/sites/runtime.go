@@ -31,6 +31,10 @@ type Runtime interface {
 	// FinishSwitch completes a switch that Prepare has made irreversible, if it is still pending. It is
 	// called before every request.
 	FinishSwitch(ctx context.Context, site *storage.Site, environment string) error
+	// Bundle returns the program of a Workers project, and those of the named files that it has read.
+	Bundle(
+		ctx context.Context, files fs.FS, names []string, entry string, b workers.Bundling,
+	) (program []byte, sources []string, err error)
 }
 
 // Switch describes a deployment that is about to become an environment's current one.

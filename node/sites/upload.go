@@ -65,14 +65,6 @@ func (s *Service) fill(u *upload, zip io.Reader) error {
 	return nil
 }
 
-// bundler is implemented by a [Runtime] that can bundle a Workers project.
-type bundler interface {
-	// Bundle returns the program, and those of the named files that it has read.
-	Bundle(
-		ctx context.Context, files fs.FS, names []string, entry string, b workers.Bundling,
-	) (program []byte, sources []string, err error)
-}
-
 // repack replaces an upload of a Workers project's source by what the command line would have
 // sent. That passes the checks of an upload again, which the files in hidden folders have not yet.
 func (s *Service) repack(ctx context.Context, u *upload, environment string) error {
@@ -107,13 +99,12 @@ func (s *Service) bundle(
 	if p.Entry == "" {
 		return nil, nil, nil
 	}
-	runtime, able := s.Runtime.(bundler)
-	if !able {
+	if s.Runtime == nil {
 		return nil, nil, notDeployed(errNoRuntime)
 	}
 	names, err := archive.List(files, func(name string, _ bool) bool { return path.Base(name) == ".git" })
 	if err != nil {
 		return nil, nil, notDeployed(err)
 	}
-	return runtime.Bundle(ctx, files, names, p.Entry, p.Bundling)
+	return s.Runtime.Bundle(ctx, files, names, p.Entry, p.Bundling)
 }
