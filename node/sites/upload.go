@@ -11,7 +11,6 @@ import (
 	"trivet/app"
 	"trivet/hosting/archive"
 	"trivet/internal/app/project"
-	"trivet/internal/app/workers"
 	"trivet/internal/base/crypt"
 	"trivet/node/control"
 	"trivet/storage"
