@@ -35,11 +35,15 @@ func (n *Node) holdBack(ctx context.Context, onReady func()) bool {
 	limited, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 
-	if reached := n.cluster.AwaitMinLevel(limited); reached || ctx.Err() != nil {
-		return reached
+	if n.cluster.AwaitMinLevel(limited) {
+		return true
 	}
 
 	close(n.hold.lasts)
+	if ctx.Err() != nil {
+		return false
+	}
+
 	for name, l := range n.Listeners {
 		if name != config.ListenCluster {
 			defer n.turnAway(name, l)()
@@ -136,7 +140,7 @@ func closeAll(l net.Listener) {
 var repairPaths = []string{"/cluster.remove", "/cluster.skip", "/cluster.trust", "/verify"}
 
 // afterHold makes the requests of the control socket wait for the servers, or refuses them if the hold lasts.
-// Repairs and backups pass at once; they write only settings.
+// Repairs and backups pass at once: what they write means the same at every level.
 func (n *Node) afterHold(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if control.SuitsAnyLevel(r.URL.Path) || slices.Contains(repairPaths, r.URL.Path) {
@@ -158,6 +162,9 @@ func (n *Node) awaitHold(ctx context.Context) error {
 	for {
 		select {
 		case <-n.hold.ended:
+			if n.hasOldState() {
+				return n.cluster.MinLevelProblem(ctx)
+			}
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
@@ -170,10 +177,14 @@ func (n *Node) awaitHold(ctx context.Context) error {
 	}
 }
 
+// hasOldState reports whether the state is below [engine.MinLevel]. That can also be so after the hold, if the node
+// has fetched a state in place of its damaged one.
+func (n *Node) hasOldState() bool { return n.Store.Level() < engine.MinLevel && !n.LacksState() }
+
 // fromMinLevel refuses another node's request, such as forwarded SQL, while the state is below [engine.MinLevel].
 func (n *Node) fromMinLevel(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if n.Store.Level() < engine.MinLevel && !n.LacksState() {
+		if n.hasOldState() {
 			http.Error(w, heldText, http.StatusServiceUnavailable)
 			return
 		}

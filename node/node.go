@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -56,6 +57,7 @@ import (
 	"trivet/pgwire"
 	"trivet/raft"
 	"trivet/smtp"
+	"trivet/storage"
 	"trivet/web"
 	webmail "trivet/web/mail"
 	"trivet/web/sql"
@@ -153,6 +155,8 @@ type Options struct {
 // Open locks a data directory that was set up or joined, and opens its listeners, state and log.
 // Until [Node.Serve] is called, the node answers only other nodes.
 func Open(ctx context.Context, o Options) (n *Node, err error) {
+	defer func() { err = adviseOnSpace(o.Dir, err) }()
+
 	unlock, err := o.Dir.Lock()
 	if err != nil {
 		return nil, err
@@ -205,12 +209,12 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return nil, err
 	}
+
+	if err := cluster.NoteMigration(o.Dir); err != nil { // a node must start on a full disk
+		o.Log.Warn("cannot record the migration; the next start asks the members for their release again", "error", err)
+	}
 	if n, err = assemble(o, open); err != nil {
 		return nil, err
-	}
-
-	if err := cluster.NoteMigrated(o.Dir); err != nil { // a node must start on a full disk
-		o.Log.Warn("cannot record that the state is migrated; the next start asks the members again", "error", err)
 	}
 
 	n.resumed = len(o.Inherited) > 0
@@ -225,6 +229,22 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 		unlock()
 	}
 	return n, nil
+}
+
+// spaceToStart is the free space below which a failed start is blamed on the disk.
+const spaceToStart = 1 << 20
+
+// adviseOnSpace adds the next step to the error of a start on a full disk, for which SQLite may say only "disk I/O error".
+func adviseOnSpace(dir datadir.Dir, err error) error {
+	if err == nil {
+		return nil
+	}
+
+	free, known := (&datadir.DiskSpace{Path: string(dir)}).Free(time.Now())
+	if storage.IsDiskFull(err) || known && free < spaceToStart {
+		return fmt.Errorf("%w; the disk of %s is full: free some space there, and start the node again", err, dir)
+	}
+	return err
 }
 
 // openKey loads the data key of an encrypted directory. The caller holds the lock of the directory.

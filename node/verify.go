@@ -63,6 +63,7 @@ func verifyState(ctx context.Context, dir datadir.Dir, node string) (storage.Ver
 	if err := cluster.RefuseOldMembers(ctx, dir, node); err != nil {
 		return storage.Verification{}, err
 	}
+	_ = cluster.NoteMigration(dir) // a full disk must not prevent the check, and the members are then asked again
 
 	store, err := storage.Open(storage.Config{
 		Dir:    string(dir),
@@ -74,5 +75,5 @@ func verifyState(ctx context.Context, dir datadir.Dir, node string) (storage.Ver
 
 	store.Tier.Connect(bucket.Connect)
 	found, err := store.Verify(ctx, nil)
-	return found, errors.Join(err, store.Close(), cluster.NoteMigrated(dir))
+	return found, errors.Join(err, store.Close())
 }

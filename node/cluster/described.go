@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -55,7 +56,7 @@ func (m *Membership) answerNewcomer(ctx context.Context, request []byte) ([]byte
 		return nil, errors.New("that node belongs to a cluster, but was not started with 'trivet start --members'")
 	}
 	if !m.admitting.Load() {
-		return nil, errors.New("that node is starting")
+		return nil, cmp.Or(m.MinLevelProblem(ctx), errors.New("that node is starting"))
 	}
 
 	member := founding.Member{Description: m.Description, Send: sendFounding, Cluster: described{m}}

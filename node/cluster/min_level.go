@@ -42,12 +42,12 @@ func (m *Membership) belowMinLevel(ctx context.Context) bool {
 	return postponed != nil
 }
 
-// advance raises the level and makes a postponed leap, if this node leads.
+// advance raises the level if this node leads, and then makes a postponed leap.
 func (m *Membership) advance(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, membershipTimeout)
 	defer cancel()
 
-	if err := m.Raft.Ready(); err != nil || !m.Leads() {
+	if err := m.Raft.Ready(); err != nil {
 		return err
 	}
 	if err := m.RaiseLevel(ctx); m.Store.Level() < engine.MinLevel {
@@ -56,9 +56,10 @@ func (m *Membership) advance(ctx context.Context) error {
 	return m.makePostponedLeap(ctx)
 }
 
-// MinLevelProblem says why the state must not be served yet, and what to do. It returns nil if the state may be.
+// MinLevelProblem says why the state must not be served yet, and what to do. It returns nil if the state may be,
+// or has yet to be fetched.
 func (m *Membership) MinLevelProblem(ctx context.Context) error {
-	if !m.belowMinLevel(ctx) {
+	if !m.belowMinLevel(ctx) || m.LacksState() && m.Raft.Ready() != nil {
 		return nil
 	}
 

@@ -43,8 +43,8 @@ func RefuseOldMembers(ctx context.Context, dir datadir.Dir, node string) error {
 		"and upgrade node by node to %[1]s first", engine.MinRelease, strings.Join(old, ", and "), dir)
 }
 
-// NoteMigrated records that the state in dir has been opened, so that the former release is no way back.
-func NoteMigrated(dir datadir.Dir) error {
+// NoteMigration records that the state in dir is about to be opened, after which the former release is no way back.
+func NoteMigration(dir datadir.Dir) error {
 	peers, err := dir.Peers()
 	if err != nil || len(peers) == 0 || dir.Cluster().Has(migratedFile) {
 		return err

@@ -68,7 +68,7 @@ func (m *Membership) Status(ctx context.Context, _ control.Nothing) (Status, err
 		Level:        m.Store.Level(),
 	}
 	problem, held := m.serving(), false
-	if !m.LacksState() && !errors.Is(problem, raft.ErrRemoved) {
+	if !errors.Is(problem, raft.ErrRemoved) {
 		if err := m.MinLevelProblem(ctx); err != nil {
 			problem, held = err, true
 		}

@@ -21,8 +21,8 @@ type Release struct {
 func (r Release) String() string { return fmt.Sprintf("%s (feature level %d)", r.Version, r.Level) }
 
 // anyLevelPaths are the requests that a backup and the check of an upgrade need.
-var anyLevelPaths = []string{"/" + OpRelease, "/status", "/disk.reserve.show", "/tier.status", "/backup.about",
-	"/backup.note", "/backup.report", "/backup.status", "/backup.stream", "/backup.tier", "/backup.tokens"}
+var anyLevelPaths = []string{"/" + OpRelease, "/status", "/clock.show", "/disk.reserve.show", "/tier.status",
+	"/backup.about", "/backup.note", "/backup.report", "/backup.status", "/backup.stream", "/backup.tier", "/backup.tokens"}
 
 // SuitsAnyLevel reports whether a request may go to a node below [engine.MinLevel].
 func SuitsAnyLevel(path string) bool { return slices.Contains(anyLevelPaths, path) }

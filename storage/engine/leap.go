@@ -85,6 +85,23 @@ func (e *Engine) Leap(ctx context.Context, behind uint64) error {
 	return e.Decide(ctx, kindLeap, leap{behind})
 }
 
+// FirstLeap is like [Engine.Leap] for a state of which [Engine.HasLeapt] has returned false. Calls that overlap,
+// also on several nodes, leap once: each further leap would use up a turn of the IDs.
+func (e *Engine) FirstLeap(ctx context.Context, behind uint64) error {
+	_, err := e.Propose(ctx, kindLeap, []byte("first leap"), leap{behind}, nil)
+	return err
+}
+
+// HasLeapt reports whether the state has ever leapt by the clock, which it does from feature level 20.
+func (e *Engine) HasLeapt(ctx context.Context) (bool, error) {
+	var at int64
+	err := e.Read(ctx, func(c *Conn) (err error) {
+		at, err = readNumber(c, settingLeapt)
+		return err
+	})
+	return at != 0, err
+}
+
 func applyLeap(t *Tx, b leap) (any, error) {
 	if t.Level >= clockLeapLevel {
 		return nil, leapByClock(t, Leaping{Behind: b.Behind, InPlace: true})

@@ -90,3 +90,25 @@ func TestSearchBacklogKeepsItsAgeAcrossLeaps(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstLeapIsMadeOnce(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	hasLeapt := func() bool {
+		leapt, err := f.Engine().HasLeapt(t.Context())
+		f.Must(err)
+		return leapt
+	}
+	const idGap = "SELECT CAST(value AS INTEGER) FROM setting WHERE name = 'cluster.id-gap'"
+
+	before := hasLeapt()
+	f.Must(f.Engine().FirstLeap(t.Context(), 0))
+	if after := hasLeapt(); before || !after {
+		t.Errorf("HasLeapt is %t before the leap and %t after it", before, after)
+	}
+
+	first := f.Count(idGap)
+	f.Must(f.Engine().FirstLeap(t.Context(), 0))
+	if second := f.Count(idGap); first == 0 || second != first {
+		t.Errorf("the gap of IDs is %d after one call and %d after two, want one leap", first, second)
+	}
+}

@@ -93,3 +93,11 @@ func (s *Store) TrustClock() { s.engine.TrustClock() }
 
 // Leap calls [engine.Engine.Leap].
 func (s *Store) Leap(ctx context.Context, behind uint64) error { return s.engine.Leap(ctx, behind) }
+
+// FirstLeap calls [engine.Engine.FirstLeap].
+func (s *Store) FirstLeap(ctx context.Context, behind uint64) error {
+	return s.engine.FirstLeap(ctx, behind)
+}
+
+// HasLeapt calls [engine.Engine.HasLeapt].
+func (s *Store) HasLeapt(ctx context.Context) (bool, error) { return s.engine.HasLeapt(ctx) }
