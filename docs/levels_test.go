@@ -23,8 +23,8 @@ type levelConstant struct {
 	comment string
 }
 
-// boundsOfLevels lists the constants for the oldest and the newest level, which stand for no feature.
-var boundsOfLevels = []string{"storage/engine.firstLevel", "storage/engine.Level"}
+// boundsOfLevels lists the constants for the oldest, the minimum and the newest level, which stand for no feature.
+var boundsOfLevels = []string{"storage/engine.firstLevel", "storage/engine.MinLevel", "storage/engine.Level"}
 
 func TestReferenceOfFeatureLevels(t *testing.T) {
 	all := levelConstants(t)

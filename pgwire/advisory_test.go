@@ -14,9 +14,9 @@ import (
 // fakeLeaseStore gives one answer to all renewals.
 type fakeLeaseStore struct {
 	*storage.Store // nil
-	answer   error
-	renewals atomic.Int64
-	released bool
+	answer         error
+	renewals       atomic.Int64
+	released       bool
 }
 
 func (l *fakeLeaseStore) ExtendCertificateLock(

@@ -87,5 +87,5 @@ const (
 	OutcomeSent     = queue.OutcomeSent
 	OutcomeDeferred = queue.OutcomeDeferred
 	OutcomeFailed   = queue.OutcomeFailed
-	StateFailed = queue.StateFailed
+	StateFailed     = queue.StateFailed
 )

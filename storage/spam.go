@@ -32,7 +32,7 @@ type (
 	SpamModel       = spam.SpamModel
 	SpamStats       = spam.SpamStats
 	SpamScores      = spam.SpamScores
-	LessonSource = spam.LessonSource
+	LessonSource    = spam.LessonSource
 )
 
 // Constants re-exported from package [spam], where they are documented.
@@ -66,14 +66,14 @@ const (
 	LessonCommand = spam.LessonCommand
 	LessonDeleted = spam.LessonDeleted
 
-	LearnedNot  = spam.LearnedNot
-	LearnedSpam = spam.LearnedSpam
-	SpamShare = spam.SpamShare
-	SpamShareDay = spam.SpamShareDay
+	LearnedNot         = spam.LearnedNot
+	LearnedSpam        = spam.LearnedSpam
+	SpamShare          = spam.SpamShare
+	SpamShareDay       = spam.SpamShareDay
 	ReputationHalfLife = spam.ReputationHalfLife
-	LessonKeyword = spam.LessonKeyword
-	LessonMoved = spam.LessonMoved
-	LessonKept = spam.LessonKept
+	LessonKeyword      = spam.LessonKeyword
+	LessonMoved        = spam.LessonMoved
+	LessonKept         = spam.LessonKept
 )
 
 // Network calls [spam.Network].

@@ -29,8 +29,8 @@ type (
 	SQLElsewhere   = sql.SQLElsewhere
 	DatabaseChange = sql.DatabaseChange
 	SQLObserver    = sql.SQLObserver
-	MailQuery = sql.MailQuery
-	MailView = sql.MailView
+	MailQuery      = sql.MailQuery
+	MailView       = sql.MailView
 	MailViewColumn = sql.MailViewColumn
 )
 

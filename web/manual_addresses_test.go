@@ -40,7 +40,6 @@ func (m manualReader) open(address string) string {
 	return m.pages[page]
 }
 
-
 func TestProductLinksToTheManual(t *testing.T) {
 	m := newManualReader(t)
 	link := regexp.MustCompile(`"(/docs[\w/#-]*)"`)

@@ -21,8 +21,8 @@ type Service struct {
 	cluster *cluster.Membership
 	metrics *metrics.Metrics
 
-	Filter  *spam.Filter // judges mail from outside
-	Senders *Senders
+	Filter     *spam.Filter // judges mail from outside
+	Senders    *Senders
 	Challenged *challenge.Service
 	signatures signatures
 }

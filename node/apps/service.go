@@ -28,10 +28,7 @@ type Service struct {
 	environments map[storage.AppEnvironment]*environment
 }
 
-var (
-	_ sites.Runtime = (*Service)(nil)
-	_ sites.Runtime = (*Service)(nil)
-)
+var _ sites.Runtime = (*Service)(nil)
 
 // New returns the service of a node.
 func New(s *sites.Service, submission func() *smtp.Server) *Service {

@@ -44,8 +44,7 @@ func (s Schedule) Command() string {
 	return line
 }
 
-// Command returns the command that sets all values of the drills. It has the name that earlier releases know,
-// since it is also a step of a downgrade.
+// Command returns the command that sets all values of the drills.
 func (d DrillSchedule) Command() string {
 	words := []string{"trivet backup restore-test --every", d.Every.String()}
 	if d.Identity != "" {

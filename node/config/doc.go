@@ -9,9 +9,10 @@
 // the key to inheritedKeys in node/cluster. For a setting that only the cluster has, see package
 // node/manifest.
 //
-// A rule for users is a policy, which the cluster can set too. Wrap its value in policy, with the
-// unreleased feature level and a new field of givenPolicies, and read it from Replica.Effective at
-// each use. TestPoliciesAreLabelledAndListed then names what the pages and the manual lack.
+// A rule for users is a policy, which the cluster can set too. Wrap its value in policy, with a
+// new field of givenPolicies, and read it from Replica.Effective at each use. A node of the last
+// release ignores it, so refuse to set it for the cluster below the unreleased feature level.
+// TestPoliciesAreLabelledAndListed then names what the pages and the manual lack.
 //
 // limits.go passes limits on to the SMTP and IMAP servers, and sql.go to SQL statements and
 // transactions. POP3 and ManageSieve share one mailconn.Config, which node/mail_access.go fills from

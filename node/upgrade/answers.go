@@ -63,7 +63,7 @@ func (u *Upgrade) compareAnswers(ctx context.Context, r *Result, disk reserve.Di
 	}
 	startOld := func(ctx context.Context) (answers.Node, error) {
 		clear(logins)
-		if err := u.restore(ctx, old.path, &id, "--trial"); err != nil { // every release since 0.4.0 knows this name
+		if err := u.restore(ctx, old.path, &id, "--trial"); err != nil { // every release since 0.3.0 knows this name
 			return answers.Node{}, err
 		}
 		return u.serveCopy(ctx, old, logins)

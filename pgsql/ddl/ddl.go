@@ -33,7 +33,6 @@ type Database interface {
 	ForeignKeysOff() bool
 }
 
-
 // Step is one statement in SQLite's dialect.
 type Step struct {
 	SQL  string

@@ -20,7 +20,6 @@ func (a alteration) save(values map[string]string) {
 	a.checkReferences(a.t.Name)
 }
 
-
 // createIndex runs CREATE INDEX.
 func (m *migration) createIndex(sql string) {
 	if !m.db.Large() {

@@ -287,7 +287,6 @@ func (c routineChange) checkRoutine(r *routine.Routine, body syntax.Token) {
 	}
 }
 
-
 func (c routineChange) checkReplacement(old, r *routine.Routine) {
 	refusal := &pgsql.Error{State: "42P13", Hint: "drop " + old.Key() + " first"}
 	switch {

@@ -55,7 +55,7 @@ func TestCut(t *testing.T) {
 		{trigger + " END;", " SELECT 1", false},
 	} {
 		s, rest := Next(pgsql.Mixed, want.first+want.rest)
-first, open := s.Source, s.Open
+		first, open := s.Source, s.Open
 		if first != want.first || rest != want.rest || open != want.open {
 			t.Errorf("got %q, %q, %t; want %+v", first, rest, open, want)
 		}
@@ -63,8 +63,8 @@ first, open := s.Source, s.Open
 }
 
 func templateOf(sql string) (string, []any) {
-s := Read(pgsql.Mixed, sql)
-return s.Template()
+	s := Read(pgsql.Mixed, sql)
+	return s.Template()
 }
 
 func TestTemplate(t *testing.T) {

@@ -361,7 +361,6 @@ func TestShare(t *testing.T) {
 	}
 }
 
-
 // TestKeptMailIsWanted has read mail learned that stayed for a day, while more unwanted than wanted
 // mail was taught.
 func TestKeptMailIsWanted(t *testing.T) {

@@ -16,10 +16,10 @@ import (
 	"zombiezen.com/go/sqlite"
 	"zombiezen.com/go/sqlite/sqlitex"
 
-	"trivet/storage/spam"
 	"trivet/internal/storage/removal"
 	"trivet/storage"
 	"trivet/storage/engine"
+	"trivet/storage/spam"
 )
 
 // recorder is a log in memory that applies at once and can be replayed.

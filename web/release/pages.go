@@ -48,7 +48,6 @@ type Lists interface {
 	Leave(ctx context.Context, m Membership) error
 }
 
-
 // Letter holds the header fields of a message that the page shows.
 type Letter struct {
 	From, Subject string
@@ -76,8 +75,8 @@ func Mount(shell *web.Shell, backend Desk, lists Lists, bits int) error {
 	shell.Mount("POST /challenge/{token}", web.Access{Body: maxForm}, p.answer)
 	shell.Mount("GET /release/{token}", web.Access{Body: maxForm}, p.show)
 	shell.Mount("POST /release/{token}", web.Access{Body: maxForm}, p.free)
-		shell.Mount("GET /leave/{token}", web.Access{Body: maxForm}, p.member)
-		shell.Mount("POST /leave/{token}", web.Access{Body: maxForm}, p.unsubscribe)
+	shell.Mount("GET /leave/{token}", web.Access{Body: maxForm}, p.member)
+	shell.Mount("POST /leave/{token}", web.Access{Body: maxForm}, p.unsubscribe)
 	return nil
 }
 

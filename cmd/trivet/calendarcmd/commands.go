@@ -27,7 +27,6 @@ func Commands(c *cli.Invocation) []*cobra.Command {
 	return []*cobra.Command{calendar, books}
 }
 
-
 func (c commands) group(name, short string) *cobra.Command {
 	group := cli.Group(name, short)
 	group.AddCommand(c.list(), c.add(), c.remove(), c.share(), c.importCommand(), c.export(),

@@ -47,8 +47,8 @@ func printRemovals(w io.Writer, all []removal.Removal) {
 func (c *Invocation) PrintRestorable(kind string) func(io.Writer, control.Removed) {
 	return func(w io.Writer, r control.Removed) {
 		PrintRemoved(w, r)
-		if r.KeptUntil.IsZero() {
-			fmt.Fprintln(w, "This is final: removals can be undone only after all nodes are upgraded.")
+		if r.Final {
+			fmt.Fprintln(w, "This is final.")
 			return
 		}
 		fmt.Fprintf(w, "Until %s, 'trivet %s restore %s%s' brings it back.\n",

@@ -31,7 +31,7 @@ type Resolver struct {
 	now     func() time.Time
 }
 
-// New returns a resolver for a client. URLs expire by the clock now. keys may be nil.
+// New returns a resolver for a client. URLs expire by the clock now.
 func New(client *command.Client, store Store, folders *folder.Folders, now func() time.Time) *Resolver {
 	return &Resolver{client, store, folders, now}
 }

@@ -116,7 +116,6 @@ func TestMailedOnce(t *testing.T) {
 	}
 }
 
-
 func TestNextRunFollowsNewZoneRules(t *testing.T) {
 	for _, c := range []struct{ name, cron, ran, stored, want string }{
 		{"same rules", "0 7 * * MON", "", "2027-01-11 07:00", "2027-01-11 07:00"},

@@ -1,12 +1,12 @@
 package querymail
 
 import (
-	"slices"
 	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 

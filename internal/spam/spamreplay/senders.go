@@ -18,7 +18,7 @@ type senders struct {
 	reputations map[identity]storage.Reputation
 	known       map[acquaintance]storage.SenderKnown
 	contacts    map[int64][]storage.KnownSender // those that are more than seen, oldest first
-	generation uint64 // grows with contacts
+	generation  uint64                          // grows with contacts
 }
 
 type acquaintance struct {

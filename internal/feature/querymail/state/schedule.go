@@ -72,7 +72,6 @@ func (s *Store) List(ctx context.Context, account int64) ([]Schedule, error) {
 	return s.where(ctx, "? IN (0, account_id) ORDER BY a.address, database, s.name", account)
 }
 
-
 // Active returns the schedules that can run, and whose Due is not after dueBy or whose last run was after
 // ranAfter. They are ordered by Due.
 func (s *Store) Active(ctx context.Context, dueBy, ranAfter time.Time) ([]Schedule, error) {
