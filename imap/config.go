@@ -118,14 +118,11 @@ const (
 	DefaultConnections           = mailconn.DefaultConnections
 	DefaultConnectionsPerAddress = mailconn.DefaultConnectionsPerAddress
 	DefaultAuthFailures          = mailconn.DefaultAuthFailures
-	DefaultAuthDelay             = mailconn.DefaultAuthDelay
 	DefaultBadCommands           = mailconn.MaxBadCommands
 	DefaultAppendSize            = 64 << 20
-	DefaultLogin                 = mailconn.DefaultLogin
 	DefaultPreAuthIdle           = mailconn.PreAuthTimeout
 	DefaultIdle                  = mailconn.IdleTimeout
 	DefaultStall                 = mailconn.StallTimeout
-	DefaultOutput                = mailconn.DefaultOutput
 	DefaultIdlePause             = 100 * time.Millisecond
 	DefaultKeepAlive             = 2 * time.Minute
 	DefaultStorage               = mailconn.StorageTimeout

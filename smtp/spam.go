@@ -7,7 +7,6 @@ import (
 	"trivet/internal/mail/submit"
 	"trivet/spam"
 	"trivet/spf/dmarc"
-	"trivet/storage"
 )
 
 // filterSpam runs the spam filter on a message from another server, and records the result in m.
@@ -115,7 +114,3 @@ func replyText(text string) string {
 	}, text)
 	return text[:min(len(text), maxReplyText)]
 }
-
-// KeptVerdicts converts verdicts to the form in which they are stored with a message, leaving out
-// neutral ones.
-func KeptVerdicts(judged []spam.Verdict) []storage.SpamVerdict { return submit.StoredVerdicts(judged) }

@@ -88,8 +88,7 @@ const (
 
 	DefaultPackBytes = engine.DefaultPackBytes
 
-	TransactionWindow = engine.TransactionWindow
-	MaxSettingName    = engine.MaxSettingName
+	MaxSettingName = engine.MaxSettingName
 )
 
 // KindOf calls [engine.KindOf].

@@ -4,7 +4,6 @@ import "trivet/storage/site"
 
 // Types re-exported from package [site], where they are documented.
 type (
-	SiteStore       = site.Store
 	SiteCatalogue   = site.Catalogue
 	Site            = site.Site
 	SiteChange      = site.Change

@@ -26,7 +26,6 @@ type (
 	DatabaseGrant  = sql.DatabaseGrant
 	SQLUser        = sql.SQLUser
 	Token          = sql.Token
-	SQLElsewhere   = sql.SQLElsewhere
 	DatabaseChange = sql.DatabaseChange
 	SQLObserver    = sql.SQLObserver
 	MailQuery      = sql.MailQuery

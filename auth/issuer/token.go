@@ -25,9 +25,6 @@ const (
 	id      Kind = "JWT"
 )
 
-// ScopeMail grants access to IMAP, SMTP, POP3 and ManageSieve.
-const ScopeMail = oauth.Mail
-
 var lives = map[Kind]time.Duration{Access: time.Hour, id: time.Hour, Refresh: 30 * 24 * time.Hour}
 
 // Grant records the access that a user has given a client.

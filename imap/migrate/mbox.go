@@ -127,12 +127,6 @@ func readFile(path string, limit int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, limit))
 }
 
-// IsMbox reports whether a file begins as an mbox does.
-func IsMbox(path string) bool {
-	head, err := readFile(path, mailfile.HeadSize)
-	return err == nil && mailfile.IsMbox(head)
-}
-
 // MboxMessage is a message in an mbox.
 type MboxMessage struct {
 	Date   time.Time

@@ -43,7 +43,7 @@ func (p *Part) RestoreAccount(ctx context.Context) (result RestoredAccount, err 
 		if e.people.foreign && p.To == "" {
 			result.Notes = append(result.Notes, "the backup is of another cluster, so the account was found by its address")
 		}
-		result.Objects, err = calendars.RestoreSome(ctx, control.NewClient(p.Dir), e.store,
+		result.Objects, err = calendars.Restore(ctx, control.NewClient(p.Dir), e.store,
 			storage.Account{ID: old.ID, Address: now.Address}, collections)
 		if err != nil || !p.wholeAccount() && p.Folder == "" {
 			return err

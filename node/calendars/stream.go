@@ -122,20 +122,9 @@ func Export(ctx context.Context, node *control.Client, in Request) (io.ReadClose
 	return response.Body, nil
 }
 
-// Restore sends an account's collections from a backup to a running node, which adds the missing
+// Restore sends some of an account's collections from a backup to a running node, which adds the missing
 // objects. It returns the number of events, tasks and cards added.
 func Restore(
-	ctx context.Context, node *control.Client, backup *storage.Store, a storage.Account,
-) (added int, err error) {
-	all, err := backup.Collections.List(ctx, a.ID)
-	if err != nil {
-		return 0, err
-	}
-	return RestoreSome(ctx, node, backup, a, all)
-}
-
-// RestoreSome is like [Restore] for some of the account's collections.
-func RestoreSome(
 	ctx context.Context, node *control.Client, backup *storage.Store, a storage.Account, some []groupware.Collection,
 ) (added int, err error) {
 	const objectsAtOnce = 50

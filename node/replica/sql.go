@@ -11,7 +11,7 @@ import (
 	"trivet/storage"
 )
 
-// AskSQL implements [storage.SQLElsewhere]. It forwards an SQL request to the leader and waits
+// AskSQL implements sql.SQLElsewhere. It forwards an SQL request to the leader and waits
 // until this node has applied the result.
 func (r *Replica) AskSQL(
 	ctx context.Context, path string, body []byte,

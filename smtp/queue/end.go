@@ -13,11 +13,6 @@ const (
 	endKept       = "kept"        // failed; the sender was not told, and the message is in a mailbox here
 )
 
-// Ends returns all final outcomes.
-func Ends() []string {
-	return []string{EndSent, EndReported, EndPostmaster, EndUntold, EndNotWanted, EndNullSender, endKept}
-}
-
 // ended counts the final outcome of recipients after a failure report was handled.
 func (rp *reporter) ended(kind storage.Notice, end string, recipients int) {
 	if kind == storage.NoticeFailed {

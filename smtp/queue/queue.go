@@ -113,7 +113,7 @@ type Config struct {
 	LeaveFields func(ctx context.Context, header []byte, member string) (string, error)
 	// Language, if set, returns an account's language tag, such as "de", or "" if unknown.
 	Language func(ctx context.Context, account int64) string
-	// Ended, if set, is called with a final outcome (see [Ends]) and a number of recipients.
+	// Ended, if set, is called with a final outcome, such as [EndSent], and a number of recipients.
 	Ended func(end string, recipients int)
 	// Token, if set, returns an access token for a route with OAuth. It updates the route's
 	// credentials if the provider rotates them.

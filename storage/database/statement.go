@@ -97,20 +97,6 @@ func (in Statement) clone() Statement {
 	return in
 }
 
-// Complete reports whether text ends with a complete statement. Semicolons in strings, comments and
-// trigger bodies do not count.
-func Complete(text string) bool {
-	tls := libc.NewTLS()
-	defer tls.Close()
-
-	p, err := libc.CString(text)
-	if err != nil {
-		return false
-	}
-	defer libc.Xfree(tls, p)
-	return lib.Xsqlite3_complete(tls, p) != 0
-}
-
 var errSeveral = fail(StateSyntax, "send them one by one", "there is more than one statement")
 
 var errSetsDialect = fail(StateDenied, "use 'trivet database convert'",

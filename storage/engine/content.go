@@ -7,7 +7,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"trivet/internal/storage/flow"
 	"trivet/storage/message"
 )
 
@@ -19,8 +18,6 @@ const (
 	// SpoolMemory is how many bytes of an incoming message are held in memory. The rest is spooled
 	// to DATA/local/spool.
 	SpoolMemory = 1 << 20
-	// PartsInFlight is how many chunks of one command are proposed together.
-	PartsInFlight = flow.Step
 )
 
 // Content is a message that has been read completely and is ready to be stored. The caller must

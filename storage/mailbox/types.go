@@ -13,10 +13,8 @@ type SpecialUse string
 // Flagged, which would be virtual.
 const (
 	UseNone    SpecialUse = ""
-	UseAll     SpecialUse = `\All`
 	UseArchive SpecialUse = `\Archive`
 	UseDrafts  SpecialUse = `\Drafts`
-	UseFlagged SpecialUse = `\Flagged`
 	UseJunk    SpecialUse = `\Junk`
 	UseSent    SpecialUse = `\Sent`
 	UseTrash   SpecialUse = `\Trash`

@@ -50,15 +50,6 @@ type (
 	}
 )
 
-// SetGateway adds a network to the gateways, or removes it.
-func (s *Store) SetGateway(ctx context.Context, network netip.Prefix, trusted bool) error {
-	name, err := gatewayNetworks(network)
-	if err != nil {
-		return err
-	}
-	return s.engine.Decide(ctx, kindSetGateway, setGateway{name, trusted})
-}
-
 // PutGateway adds a gateway, or replaces the one of that name.
 func (s *Store) PutGateway(ctx context.Context, g Gateway) error {
 	networks, err := gatewayNetworks(g.Networks...)

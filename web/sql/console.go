@@ -19,14 +19,13 @@ var assets embed.FS
 
 // Limits of the console. The limits for programs are higher; see [Server].
 const (
-	ConsoleTime  = 20 * time.Second // for all statements of one page
-	PageRows     = 100              // rows on one page
-	ChartRows    = 1000             // rows in a chart
-	FacetValues  = 12               // values in one facet
-	MaxFacets    = 6
-	CountedRows  = 100_000         // rows of a table or result are counted up to here
-	facetTime    = 5 * time.Second // for all facets of a page
-	MaxQueryText = 48 << 10        // bytes of a statement in a URL; longer ones are posted
+	ConsoleTime = 20 * time.Second // for all statements of one page
+	PageRows    = 100              // rows on one page
+	ChartRows   = 1000             // rows in a chart
+	FacetValues = 12               // values in one facet
+	MaxFacets   = 6
+	CountedRows = 100_000         // rows of a table or result are counted up to here
+	facetTime   = 5 * time.Second // for all facets of a page
 )
 
 // countTime is the time limit for counting rows. Only tests change it.

@@ -20,7 +20,7 @@ var separator = []byte{0}
 
 var position = regexp.MustCompile(regexp.QuoteMeta(Name) + `:(\d+):(\d+)`)
 
-// Program is the parsed output of [Build].
+// Program is the parsed output of [Upload].
 type Program struct {
 	Code []byte
 
@@ -28,7 +28,7 @@ type Program struct {
 	sources  *sourcemap.Consumer
 }
 
-// Open splits the output of [Build] into code and source map.
+// Open splits the output of [Upload] into code and source map.
 func Open(built []byte) *Program {
 	sourceMap, code, _ := bytes.Cut(built, separator)
 	return &Program{Code: code, unparsed: sourceMap}

@@ -25,11 +25,6 @@ var (
 	plainScript = regexp.MustCompile(`\.[jt]sx?$`)
 )
 
-// Build is like [Upload] with the default options.
-func Build(entry string, names []string, read func(name string) ([]byte, error)) ([]byte, error) {
-	return Upload(entry, names, read, workers.Bundling{})
-}
-
 // Upload bundles a program from the named files, without a file system. Pass the result to [Open].
 func Upload(
 	entry string, names []string, read func(name string) ([]byte, error), b workers.Bundling,

@@ -20,9 +20,6 @@ const (
 	significant      = 16     // the digits that an inexact result has at least
 )
 
-// MaxText is the greatest length of a number's text.
-const MaxText = maxWhole + maxScale + len("-.")
-
 var errOverflow = pgsql.Errorf("22003", "value overflows numeric format")
 
 // ErrDivision is the error of a division by zero.
