@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/mail"
 	"slices"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"trivet/internal/feature/sqlmail/state"
 	service "trivet/internal/mail"
 	"trivet/internal/mail/submissions"
+	"trivet/internal/mail/submit"
 	"trivet/storage"
 	"trivet/storage/mailbox"
 	"trivet/storage/message"
@@ -59,8 +61,10 @@ func (d draft) cancel(ctx context.Context, s *storage.Store) error {
 	return s.RecallOutbox(ctx, d.Account, d.ID)
 }
 
+// stop tells the author in a notice.
 func (d draft) stop(ctx context.Context, s *storage.Store, reason string) error {
-	return service.New(service.Config{Store: s}).StopOutgoing(ctx, storage.Outgoing(d), reason)
+	notices := submit.New(submit.Config{Store: s, Preferences: s, Scripts: s.Sieve, Logger: slog.Default(), Clock: time.Now})
+	return service.New(service.Config{Store: s, Sender: notices}).StopOutgoing(ctx, storage.Outgoing(d), reason)
 }
 
 // hold is a submission by JMAP. It returns to its author's inbox if it is stopped.
