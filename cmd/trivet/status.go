@@ -28,6 +28,8 @@ type overview struct {
 	Backups      *backups.Status      `json:"backups"`
 	Certificates []certs.Entry        `json:"certificates"` // the first to expire is first
 	Problems     []health.Result      `json:"problems"`     // failures are first
+
+	checked bool // the node has run doctor's checks
 }
 
 // These limits keep the text on one screen.
@@ -48,19 +50,22 @@ func (c nodeCommands) statusCommand() *cobra.Command {
 		})
 }
 
-// read asks the node for everything but o.Cluster. A request that fails is added to o.Problems.
+// read asks the node for everything but o.Cluster. Each cause of a failed request is added to o.Problems.
 func (o *overview) read(ctx context.Context, c *cli.Invocation) {
-	ask := func(what, operation string, in, out any) {
-		if err := c.Ask(ctx, operation, in, out); err != nil {
+	ask := func(what, operation string, in, out any) (answered bool) {
+		err := c.Ask(ctx, operation, in, out)
+		isKnown := func(p health.Result) bool { return p.Found == err.Error() }
+		if err != nil && !slices.ContainsFunc(o.Problems, isKnown) {
 			o.Problems = append(o.Problems, health.Result{Status: health.Fail, Check: what, Found: err.Error()})
 		}
+		return err == nil
 	}
 	var queue struct{ Totals *storage.QueueTotals }
 	var findings []health.Result
 	ask("queue", "queue.list", map[string]int{"limit": 1}, &queue)
 	ask("backups", "backup.status", control.Nothing{}, &o.Backups)
 	ask("certificates", "certificate.list", map[string]bool{"issued": true}, &o.Certificates)
-	ask("checks", "doctor", doctor.Options{Offline: true, NTP: timeServer}, &findings)
+	o.checked = ask("checks", "doctor", doctor.Options{Offline: true, NTP: timeServer}, &findings)
 
 	o.Queue = queue.Totals
 	slices.SortStableFunc(o.Certificates, func(a, b certs.Entry) int { return a.NotAfter.Compare(b.NotAfter) })
@@ -157,6 +162,9 @@ func (o *overview) problemLines() (lines []string) {
 
 	for _, p := range o.Problems {
 		lines = append(lines, fmt.Sprintf("%s  %s: %s", p.Status, p.Subject(), p.Found))
+	}
+	if !o.checked {
+		return lines
 	}
 	return append(firstOf(lines, shownProblems), "'trivet doctor' says what to do")
 }

@@ -72,29 +72,33 @@ func (m *Membership) MinLevelProblem(ctx context.Context) error {
 
 // minLevelProblem is [Membership.MinLevelProblem] for a state of some level. unready is the error of the log, if any.
 func minLevelProblem(members []raft.Member, self string, level int, unready error) error {
+	leaderless := errors.Is(unready, raft.ErrNoQuorum) && len(members) > 1
+
 	var causes []string
 	for _, member := range members {
+		silent := fmt.Sprintf("%s at %s does not answer: start it with this release", member.ID, member.Address)
 		switch has := announced(member, self); {
+		case has == 0 && leaderless: // a removal needs a leader
+			causes = append(causes, silent)
 		case has == 0:
-			causes = append(causes, fmt.Sprintf("%s at %s does not answer: start it with this release or, if it is lost, "+
-				"run 'trivet cluster remove %[1]s'", member.ID, member.Address))
+			causes = append(causes, silent+" or, if it is lost, run 'trivet cluster remove "+member.ID+"'")
 		case has < engine.MinLevel:
 			causes = append(causes, describeRelease(member)+": stop it, and start it with this release")
 		case member.Full:
-			causes = append(causes, "the disk of "+member.ID+" is full: free some space there")
+			causes = append(causes, "the disk of "+member.ID+" is full: free some space there, at least a quarter of its disk-reserve")
 		}
 	}
 
 	if unready != nil {
 		causes = append(causes, unready.Error())
 	}
-	if errors.Is(unready, raft.ErrNoQuorum) && len(members) > 1 {
+	if leaderless {
 		causes = append(causes, "if most nodes are lost for good, see 'trivet cluster recover --help'")
 	}
 	if len(causes) == 0 {
 		causes = []string{"the leader is about to finish the upgrade; if this lasts, read its log"}
 	}
 
-	return fmt.Errorf("this node serves once its cluster has been upgraded to feature level %d, and has level %d; %s",
-		engine.MinLevel, level, strings.Join(causes, "; "))
+	return fmt.Errorf("this node waits for the upgrade from feature level %d to %d, and serves nothing; %s",
+		level, engine.MinLevel, strings.Join(causes, "; "))
 }

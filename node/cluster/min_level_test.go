@@ -21,6 +21,7 @@ func TestMinLevelProblemNamesTheNextStep(t *testing.T) {
 		{"a dead member", raft.Member{LastContact: -1}, nil, "n2 at b:7000 does not answer: start it with this release or, if it is lost, run 'trivet cluster remove n2'"},
 		{"an old member", raft.Member{Version: "0.6.0", Level: 19}, nil, "n2 at b:7000 runs 0.6.0 of level 19: stop it"},
 		{"a full disk", raft.Member{Level: storage.Level, Full: true}, nil, "the disk of n2 is full"},
+		{"no majority", raft.Member{LastContact: -1}, noLeader, "start it with this release; "},
 		{"no majority", raft.Member{LastContact: -1}, noLeader, "trivet cluster recover"},
 		{"no known cause", raft.Member{Level: storage.Level}, nil, "read its log"},
 	} {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"trivet/storage"
 	"trivet/storage/engine"
 )
 
@@ -30,7 +31,7 @@ func SuitsAnyLevel(path string) bool { return slices.Contains(anyLevelPaths, pat
 // Release returns the release of the running node, which may be older than this binary.
 func (c *Client) Release(ctx context.Context) (r Release, err error) {
 	err = c.Ask(ctx, OpRelease, Nothing{}, &r)
-	if err == nil || errors.Is(err, ErrNotRunning) {
+	if _, refused := errors.AsType[*storage.Error](err); !refused {
 		return r, err
 	}
 

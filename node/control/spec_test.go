@@ -21,7 +21,7 @@ func (stuck) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func TestOnlyLongOperationsOutlastTheTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &Client{client: &http.Client{Transport: stuck{}}}
+		c := (&Client{client: &http.Client{Transport: stuck{}}}).OfAnyRelease()
 		for long, want := range map[bool]time.Duration{false: Timeout, true: time.Hour} {
 			began := time.Now()
 			_, err := Spec[Nothing, Nothing]{Long: long}.Ask(t.Context(), c, Nothing{})

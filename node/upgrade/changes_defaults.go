@@ -32,8 +32,8 @@ func (t *trial) absentHeartbeat(original datadir.Dir) error {
 		return err
 	}
 
-	t.lines = append(t.lines, fmt.Sprintf("heartbeat is not set in %s, and changes from 250ms to 1s: short pauses cause "+
-		"no elections, and replacing a dead leader takes about 2 s; generate keepalived's configuration again after the upgrade, "+
+	t.lines = append(t.lines, fmt.Sprintf("heartbeat is not set in %s, so without a flag it changes from 250ms to 1s: in a cluster, "+
+		"short pauses cause no elections, and replacing a dead leader takes about 2 s; generate keepalived's configuration again after the upgrade, "+
 		`or write heartbeat = "250ms" above [listen] on every node`, original.SettingsFile()))
 	return nil
 }
@@ -54,11 +54,11 @@ func (t *trial) absentSpamSettings(ctx context.Context) error {
 
 	if stored.HoldJunk == nil {
 		t.lines = append(t.lines, "hold-junk is not set, and changes from off to on: forwards, aliases and groups pass no junk "+
-			"to other servers; to keep it off, run 'trivet spam settings --hold-junk off'")
+			"to other servers; to keep it off, run 'trivet spam settings --hold-junk off', after the upgrade if your release lacks that flag")
 	}
 	if stored.RequireScan == nil {
 		t.lines = append(t.lines, "require-scan is not set, and changes from off to on: if you use clamd, users cannot send "+
-			"while it fails; to keep it off, run 'trivet spam settings --require-scan off'")
+			"while it fails; to keep it off, run 'trivet spam settings --require-scan off', after the upgrade if your release lacks that flag")
 	}
 	return nil
 }

@@ -118,8 +118,7 @@ func checkStatus(s cluster.Status) error {
 		return errors.New("no leader answers; see 'trivet cluster status'")
 	}
 	for _, n := range s.Nodes {
-		heard := n.LastContact >= 0 && n.LastContact <= maxLag.Milliseconds()
-		if !n.Ready || !heard || n.Version == "" || n.LagSeconds > maxLag.Seconds() {
+		if !n.Ready || !isHeard(n) || n.Version == "" || n.LagSeconds > maxLag.Seconds() {
 			return fmt.Errorf("node %s is not ready; see 'trivet cluster status'", n.ID)
 		}
 	}
@@ -127,4 +126,8 @@ func checkStatus(s cluster.Status) error {
 		return fmt.Errorf("node %s cannot connect to %s; see its log", broken[0].From, broken[0].To)
 	}
 	return nil
+}
+
+func isHeard(n cluster.NodeStatus) bool {
+	return n.LastContact >= 0 && n.LastContact <= maxLag.Milliseconds()
 }
