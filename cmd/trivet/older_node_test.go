@@ -126,12 +126,12 @@ func TestNodeBeforeLastReleaseGetsOnlyBackups(t *testing.T) {
 		line    string
 		refused bool
 	}{
-		{"0.6.0", 19, "account offboard a@b.test --keep-closed", true},
+		{"0.6.0", 19, "account offboard a@b.test c@b.test --keep-closed", true},
 		{"0.6.0", 19, "account list", true},
 		{"0.6.0", 19, "sql -c select", true},
 		{"0.0.1", 4, "domain add b.test", true},
 		{"0.6.0", 19, "backup --plain " + t.TempDir(), false},
-		{"0.7.0", 20, "account offboard a@b.test --keep-closed", false},
+		{"0.7.0", 20, "account offboard a@b.test c@b.test --keep-closed", false},
 	} {
 		out, asked := runAtOlderNode(t, test.version, test.level, test.line)
 		if refused := strings.Contains(out, "needs 0.7.0 or later"); refused != test.refused || asked == test.refused {

@@ -3,6 +3,7 @@ package engine_test
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
@@ -16,9 +17,21 @@ import (
 	"trivet/storage/storagetest"
 )
 
+// keepingParts is the log of a release below level 14, which left the parts of an effect after its commit.
+type keepingParts struct{ storage.Log }
+
+func (l keepingParts) Propose(ctx context.Context, entry []byte) ([]byte, error) {
+	const kindDropUpload = 811
+	if kind, _ := binary.Uvarint(entry[1:]); kind == kindDropUpload {
+		return nil, errors.New("the parts stay")
+	}
+	return l.Log.Propose(ctx, entry)
+}
+
 func TestDatabaseSurvivesRestartStreamAndPowerCut(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	f.SetLevel(13) // later levels sync the file to discard the parts
+	f.Attach(keepingParts{f.Log})
 	ctx := context.Background()
 	alice := f.AddAccount("alice@example.org")
 	d, err := f.CreateDatabase(ctx, "shop", alice.Address, 0)

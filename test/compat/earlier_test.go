@@ -52,7 +52,8 @@ func earlierBinary(t *testing.T, commit string) string {
 	built.Lock()
 	defer built.Unlock()
 	for _, dir := range []string{bin, built.dir} {
-		if binary, err := exec.LookPath(filepath.Join(dir, "trivet-"+commit)); err == nil {
+		binary := filepath.Join(dir, "trivet-"+commit)
+		if _, err := os.Stat(binary); err == nil {
 			return binary
 		}
 	}

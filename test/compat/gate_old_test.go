@@ -55,7 +55,7 @@ func refuseNodeByNode(t *testing.T, r release) {
 	today := harness.Office{Node: &harness.Node{T: t, Data: first.Data}}
 	today.Refuses("account set ann@"+domain+" --name Ann", "needs 0.7.0 or later")
 	today.Refuses("upgrade "+harness.Binary, "stop all nodes")
-	today.Run("upgrade --check "+harness.Binary, "stop all nodes", "with the binary of 0.7.0")
+	today.Run("upgrade --check "+harness.Binary, "stop all nodes", "with the binary of 0.7.0", "!does not answer")
 	today.Run("backup " + t.TempDir())
 	if r.commit != killedCommits[0] { // the first release has no such command
 		harness.Office{Node: first}.Run("upgrade --check "+harness.Binary, "stop all nodes")
@@ -66,6 +66,8 @@ func refuseNodeByNode(t *testing.T, r release) {
 	joiner.Refuses("cluster join "+token, "runs a release before 0.7.0")
 
 	n.Kill()
+	today.Until("upgrade --check "+harness.Binary, "node "+idAt(first, n)+" does not answer")
+
 	n.Binary = ""
 	wantRefusedStart(t, n, first.Listen["cluster"]+" runs ")
 

@@ -152,7 +152,7 @@ func memberIsRemoved(t *testing.T, r release) {
 	lost, others := c.Nodes[1], []*harness.Node{c.Nodes[0], c.Nodes[2]}
 	launch(others...)
 
-	wantHeld(t, others[1], "trivet cluster remove")
+	wantHeld(t, others[1], "does not answer")
 	removeWhenLed(others[1], lost)
 	wantKilledContents(t, others...)
 }

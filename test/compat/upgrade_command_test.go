@@ -153,7 +153,4 @@ func checkIsQuietAboutWhatStays(t *testing.T, old string) {
 	n.Command("", "sql", "-d", "postgresql", "-c", "CREATE FUNCTION broken() RETURNS void LANGUAGE plpgsql AS 'BEGIN DELETE FROM gone; END'")
 	n.Binary = ""
 	wantLines(t, compareAnswers(n).Changes)
-
-	upgradeInPlace(n) // 0.6.0 has broken the view, which can be mended
-	n.Command("", "sql", "-d", "postgresql", "-c", "ALTER TABLE bill RENAME remark TO note; ALTER TABLE bill RENAME note TO remark; SELECT note FROM listed")
 }

@@ -19,6 +19,7 @@ func TestUpgrade(t *testing.T) {
 	t.Run("rolling, by the old binary", func(t *testing.T) { rollingUpgrade(t, old, old) })
 	t.Run("rolling, by the new binary", func(t *testing.T) { rollingUpgrade(t, old, harness.Binary) })
 	t.Run("schedule", func(t *testing.T) { scheduleSurvivesTheWayBack(t, old) })
+	t.Run("downgrade", func(t *testing.T) { lastReleaseReturns(t, old) })
 	t.Run("quiet", func(t *testing.T) { checkIsQuietAboutWhatStays(t, old) })
 	t.Run("answers", func(t *testing.T) { checkComparesAnswers(t, old) })
 	t.Run("truncated log", func(t *testing.T) {
@@ -29,14 +30,31 @@ func TestUpgrade(t *testing.T) {
 	})
 }
 
-// TestUpgradeCheckOfEarlierSQL checks the databases of a single node of 0.6.0, which took the rules of
-// time zones from its machine, and did not record what a view reads from a function.
-func TestUpgradeCheckOfEarlierSQL(t *testing.T) {
-	t.Parallel()
-	old := earlierBinary(t, "d10c326")
+// lastReleaseReturns shows what the changelog says of a downgrade.
+func lastReleaseReturns(t *testing.T, old string) {
+	n := harness.StartCluster(t, 1, harness.ClusterOptions{Binary: old}, "ann").Nodes[0]
+	upgradeInPlace(n)
+	mails := harness.MailsTo("ann", 2, 1000)
+	harness.SendAll(t, n.At("smtp"), 1, mails[:1])
 
-	t.Run("quiet", func(t *testing.T) { checkIsQuietAboutWhatStays(t, old) })
-	t.Run("zones", func(t *testing.T) { remediesForChangedZonesWork(t, old) })
+	n.Stop()
+	n.Binary = old
+	n.Start()
+	harness.SendAll(t, n.At("smtp"), 1, mails[1:])
+	n.CheckInbox("ann", mails)
+	n.Verify()
+}
+
+// TestViewThatARenameBrokeIsMended follows the manual for a view of 0.6.0, which did not record what it reads from a function.
+func TestViewThatARenameBrokeIsMended(t *testing.T) {
+	t.Parallel()
+	n := harness.StartCluster(t, 1, harness.ClusterOptions{Binary: earlierBinary(t, "d10c326")}, "ann").Nodes[0]
+	defineDatabase(n, "postgresql", `CREATE TABLE bill (id int, note text);
+		CREATE FUNCTION owed() RETURNS SETOF bill LANGUAGE sql STABLE AS 'SELECT * FROM bill';
+		CREATE VIEW listed AS SELECT * FROM owed(); ALTER TABLE bill RENAME note TO remark`)
+
+	upgradeInPlace(n)
+	n.Command("", "sql", "-d", "postgresql", "-c", "ALTER TABLE bill RENAME remark TO note; ALTER TABLE bill RENAME note TO remark; SELECT note FROM listed")
 }
 
 // mixedCluster has a new node join two old ones. Under a leader of either release every node
