@@ -20,7 +20,7 @@ func (s *Shell) saveLanguage(ctx context.Context, account int64, language string
 	if err == nil && known[PreferenceLanguage] != language {
 		err = s.store.SetPreference(ctx, account, PreferenceLanguage, language)
 	}
-	if err != nil { // perhaps a node runs an older release
+	if err != nil {
 		s.log.Debug("cannot store the account's language", "error", err)
 	}
 }
