@@ -60,10 +60,11 @@ func (s *Settings) closestKey(name string) string {
 	return slices.MinFunc(s.Keys(), func(a, b Key) int { return distance(a) - distance(b) }).Name
 }
 
-// File returns a node.toml with the listeners and all settings that differ from the defaults.
+// File returns a node.toml with the listeners, and all settings that differ from the defaults. It always has the
+// heartbeat, which must be the same on all nodes, whatever their release's default is.
 func (s Settings) File() ([]byte, error) {
 	standard := Default()
-	values := map[string]any{KeyListen: map[string]string(s.Listen)}
+	values := map[string]any{KeyListen: map[string]string(s.Listen), "heartbeat": s.Heartbeat.String()}
 	for i, k := range standard.Keys() {
 		mine := s.Keys()[i]
 		if k.Name != KeyListen && (mine.given() || mine.Value.String() != k.Value.String()) {

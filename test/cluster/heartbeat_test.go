@@ -27,14 +27,22 @@ func heartbeatLine(n *harness.Node) string {
 
 func TestJoinAndRestoreKeepTheHeartbeatOfSetUp(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]string{"new cluster": "heartbeat = '1s'", "earlier release": ""} {
+	for name, test := range map[string]struct {
+		line string // replaces that of set-up
+		want string
+	}{
+		"new cluster":     {"heartbeat = '1s'", "heartbeat = '1s'"},
+		"short heartbeat": {"heartbeat = '250ms'", "heartbeat = '250ms'"},
+		"absent setting":  {"", "heartbeat = '1s'"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := harness.NewCluster(t, 1)
 			first, shelf := c.Nodes[0], t.TempDir()
-			if want == "" {
-				c.Restart(c.Nodes, removeHeartbeat)
+			if got := heartbeatLine(first); got != "heartbeat = '1s'" {
+				t.Fatalf("set-up writes %q, want one second", got)
 			}
+			c.Restart(c.Nodes, func(n *harness.Node) { replaceHeartbeat(n, test.line) })
 
 			first.BackUp(shelf)
 			restored := &harness.Node{T: t, Data: t.TempDir()}
@@ -44,20 +52,20 @@ func TestJoinAndRestoreKeepTheHeartbeatOfSetUp(t *testing.T) {
 			joined.Listen["cluster"] = freeport.Addr(t)
 			c.Join(joined)
 
-			for role, n := range map[string]*harness.Node{"first": first, "restored": restored, "joined": joined} {
-				if got := heartbeatLine(n); got != want {
-					t.Errorf("the %s node has %q, want %q", role, got, want)
+			for role, n := range map[string]*harness.Node{"restored": restored, "joined": joined} {
+				if got := heartbeatLine(n); got != test.want {
+					t.Errorf("the %s node has %q, want %q", role, got, test.want)
 				}
 			}
 		})
 	}
 }
 
-func removeHeartbeat(n *harness.Node) {
+func replaceHeartbeat(n *harness.Node, line string) {
 	path := filepath.Join(n.Data, "node.toml")
 	text, err := os.ReadFile(path)
 	if err == nil {
-		err = os.WriteFile(path, []byte(strings.Replace(string(text), heartbeatLine(n), "", 1)), 0o600)
+		err = os.WriteFile(path, []byte(strings.Replace(string(text), heartbeatLine(n), line, 1)), 0o600)
 	}
 	if err != nil {
 		n.T.Fatal(err)
