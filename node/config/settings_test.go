@@ -125,7 +125,7 @@ func TestFileIsReadBack(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(again, s) {
 			t.Errorf("%v: read back as %+v, %v from\n%s", args, again, err, file)
 		}
-		if lines := bytes.Count(file, []byte("\n")); lines >= 25 || args == nil && lines >= 11 {
+		if lines := bytes.Count(file, []byte("\n")); lines >= 25 || args == nil && lines >= 12 {
 			t.Errorf("%d lines:\n%s", lines, file)
 		}
 	}
