@@ -14,10 +14,9 @@ import (
 	"trivet/node/control"
 	"trivet/node/replica"
 	"trivet/storage"
-	"trivet/storage/engine"
 )
 
-// Below [engine.MinLevel], a node votes and applies the log, and serves nobody. It does not exit, because its
+// Below engine.MinLevel, a node votes and applies the log, and serves nobody. It does not exit, because its
 // former release cannot open the migrated files, and the cluster needs its vote to raise the level.
 
 // hold tells requests on the control socket whether they must wait. Serve closes its channels.
@@ -162,7 +161,7 @@ func (n *Node) awaitHold(ctx context.Context) error {
 	for {
 		select {
 		case <-n.hold.ended:
-			if n.hasOldState() {
+			if n.HasOldState() { // fetched in place of a damaged one
 				return n.cluster.MinLevelProblem(ctx)
 			}
 			return nil
@@ -177,14 +176,10 @@ func (n *Node) awaitHold(ctx context.Context) error {
 	}
 }
 
-// hasOldState reports whether the state is below [engine.MinLevel]. That can also be so after the hold, if the node
-// has fetched a state in place of its damaged one.
-func (n *Node) hasOldState() bool { return n.Store.Level() < engine.MinLevel && !n.LacksState() }
-
 // fromMinLevel refuses another node's request, such as forwarded SQL, while the state is below [engine.MinLevel].
 func (n *Node) fromMinLevel(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if n.hasOldState() {
+		if n.HasOldState() {
 			http.Error(w, heldText, http.StatusServiceUnavailable)
 			return
 		}

@@ -26,7 +26,7 @@ func (n *Node) webServices(open config.Listeners) (services []service, err error
 		Ready:      n.ready,
 		Serving:    n.answerCheck,
 		Heartbeat:  time.Duration(n.Settings.Heartbeat),
-		Halted:     func() bool { return n.halted() || n.hasOldState() },
+		Halted:     func() bool { return n.halted() || n.HasOldState() },
 		Applied:    func() uint64 { return n.Raft.Status().Applied },
 		HostNames:  n.cluster.WithHostNames,
 		Single:     n.Raft.Single,

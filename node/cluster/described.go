@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -55,8 +54,11 @@ func (m *Membership) answerNewcomer(ctx context.Context, request []byte) ([]byte
 	if m.Description == nil {
 		return nil, errors.New("that node belongs to a cluster, but was not started with 'trivet start --members'")
 	}
+	if m.HasOldState() {
+		return nil, errors.New("that node waits for the upgrade of its cluster; see 'trivet cluster status' there")
+	}
 	if !m.admitting.Load() {
-		return nil, cmp.Or(m.MinLevelProblem(ctx), errors.New("that node is starting"))
+		return nil, errors.New("that node is starting")
 	}
 
 	member := founding.Member{Description: m.Description, Send: sendFounding, Cluster: described{m}}

@@ -16,6 +16,9 @@ func AtAnyLevel(ctx context.Context) context.Context {
 	return context.WithValue(ctx, anyLevelKey{}, true)
 }
 
+// HasOldState reports whether the node has a state, and that is below [engine.MinLevel]. The log need not be open.
+func (r *Replica) HasOldState() bool { return r.Store.Level() < engine.MinLevel && !r.LacksState() }
+
 // minLevelLog refuses to propose below [engine.MinLevel], where apply would drop the fields that it does not expect.
 type minLevelLog struct {
 	storage.Log
