@@ -118,6 +118,8 @@ var causingFields = map[string]string{
 	"cause.query-unsaved":         "name",
 	"cause.recipients":            "to",
 	"cause.redirect-missing":      "uris",
+	"cause.reply-period":          "until",
+	"cause.sender-local":          "sender",
 	"cause.reply-interval":        "days",
 	"cause.reply-size":            "text",
 	"cause.restore-address":       "as",

@@ -48,7 +48,7 @@ func (s *People) SetAutoReply(ctx context.Context, r AutoReply) error {
 		return engine.Fail("set the automatic reply", engine.KindTooLarge,
 			fmt.Sprintf("the HTML can have at most %d bytes", MaxVacationText))
 	}
-	if err := r.check(); err != nil {
+	if err := r.check(r.Enabled); err != nil {
 		return err
 	}
 	return DecideFor(ctx, s.engine, kindSetAutoReply, r.Address, func(a string) any {

@@ -221,6 +221,8 @@ func TestRefusalsOfPolicies(t *testing.T) {
 		"too many forwards": {
 			f.SetForward(ctx, directory.Forward{Address: ann.Address,
 				Targets: many[:directory.MaxForwards+1]}), storage.KindTooLarge},
+		"notice that ends before it begins": {f.SetVacation(ctx, directory.Vacation{Address: ann.Address, Text: "x",
+			From: time.Unix(2e9, 0), Until: time.Unix(1e9, 0)}), storage.KindInvalid},
 		"notice of nobody": {f.SetVacation(ctx,
 			directory.Vacation{Address: "n@example.org", Text: "x"}), storage.KindNotFound},
 		"notice too often": {

@@ -45,13 +45,14 @@ type setVacation struct {
 // SetVacation sets an account's vacation reply, or disables it if Text is empty. It also resets the
 // record of senders who have had a reply.
 func (s *Store) SetVacation(ctx context.Context, v Vacation) error {
-	if err := v.check(); err != nil {
+	if err := v.check(v.Text != ""); err != nil {
 		return err
 	}
 	return DecideFor(ctx, s.engine, kindSetVacation, v.Address, func(a string) any { return v.command(a) })
 }
 
-func (v Vacation) check() error {
+// check validates a reply. One that is not enabled may have any period, so that it can always be turned off.
+func (v Vacation) check(enabled bool) error {
 	op := "set the vacation notice of " + engine.Quote(v.Address)
 	if len(v.Subject) > MaxVacationSubject || !printable.IsLine(v.Subject) ||
 		len(v.Text) > MaxVacationText || strings.ContainsRune(v.Text, 0) {
@@ -61,6 +62,9 @@ func (v Vacation) check() error {
 	}
 	if v.Every != 0 && v.Every < MinVacationEvery {
 		return engine.Fail(op, engine.KindInvalid, "the interval between replies must be at least one day")
+	}
+	if enabled && !v.Until.IsZero() && !v.Until.After(v.From) {
+		return engine.Fail(op, engine.KindInvalid, "the automatic reply must end after it begins")
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 // the message.
 func (s Service) Blocked(ctx context.Context, account storage.Account, id int64) (string, error) {
 	m, err := s.read(ctx, id)
-	if m == nil {
+	if m == nil || s.isLocal(ctx, m) {
 		return "", err
 	}
 	if blocked, err := s.blocks(ctx, account, m); !blocked {

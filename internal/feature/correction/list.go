@@ -72,8 +72,8 @@ func (s Service) findScope(ctx context.Context, scope string) (_ string, account
 	}
 
 	name := asciiDomain(scope)
-	hosted, err := s.Store.Domains(ctx)
-	if err == nil && !slices.ContainsFunc(hosted, func(d storage.Domain) bool { return d.Name == name }) {
+	hosted, err := s.isHosted(ctx, name)
+	if err == nil && !hosted {
 		return "", 0, errNoScope(scope)
 	}
 	return name, 0, err
@@ -89,7 +89,8 @@ func (s Service) Set(ctx context.Context, r state.Rule) (_ Listed, err error) {
 	if ruleReasons[r.Action] == "" {
 		return Listed{}, &storage.Error{Op: "list a sender", Kind: storage.KindInvalid, Hint: "the actions are allow, block and reject"}
 	}
-	r.Scope, _, err = s.findScope(ctx, r.Scope)
+	var account int64
+	r.Scope, account, err = s.findScope(ctx, r.Scope)
 	if err != nil {
 		return Listed{}, err
 	}
@@ -98,8 +99,43 @@ func (s Service) Set(ctx context.Context, r state.Rule) (_ Listed, err error) {
 		return Listed{}, err
 	}
 
+	if err := s.checkEffective(ctx, r, account != 0); err != nil {
+		return Listed{}, err
+	}
+
 	r.At = s.Now().UnixMilli()
 	return listedRule(r), s.Store.Corrections.SetRule(ctx, r)
+}
+
+// ErrLocalSender refuses to block a user of this server, whose mail does not pass the filter.
+var ErrLocalSender error = &storage.Error{Op: "block a sender", Kind: storage.KindInvalid,
+	Hint: "mail from this server's own users is never blocked; a rule can move it"}
+
+// checkEffective refuses a new rule against a colleague. An administrator may still block a whole hosted
+// domain, which stops those who forge it.
+func (s Service) checkEffective(ctx context.Context, r state.Rule, personal bool) error {
+	rules, err := s.Store.Corrections.Rules(ctx, r.Scope)
+	if err != nil || r.Action == state.Allow || rules[r.Sender].Action == r.Action {
+		return err
+	}
+
+	local := false
+	if strings.Contains(r.Sender, "@") {
+		var to storage.Recipient
+		to, err = s.Store.Resolve(ctx, r.Sender)
+		local = len(to.Owners) > 0
+	} else if personal {
+		local, err = s.isHosted(ctx, r.Sender)
+	}
+	if local {
+		return ErrLocalSender
+	}
+	return err
+}
+
+func (s Service) isHosted(ctx context.Context, domain string) (bool, error) {
+	hosted, err := s.Store.Domains(ctx)
+	return slices.ContainsFunc(hosted, func(d storage.Domain) bool { return d.Name == domain }), err
 }
 
 // Remove takes a sender off the list of a scope: its lines with a cause, or all if cause is empty.

@@ -57,6 +57,25 @@ func TestRulesDecide(t *testing.T) {
 	}
 }
 
+func TestBlockingColleagueIsRefused(t *testing.T) {
+	u := newUser(t)
+	u.Must(storagetest.ErrorOf(u.service.Store.CreateAccount(t.Context(), storage.NewAccount{Address: "cy@example.org"})))
+	for rule, want := range map[string]error{
+		"ann@example.org block Cy@example.org":     ErrLocalSender,
+		"ann@example.org reject example.org":       ErrLocalSender,
+		"example.org block cy@example.org":         ErrLocalSender,
+		"ann@example.org allow cy@example.org":     nil,
+		"ann@example.org block forged@example.org": nil,
+		"* reject example.org":                     nil,
+	} {
+		words := strings.Fields(rule)
+		_, err := u.service.Set(t.Context(), state.Rule{Scope: words[0], Action: state.Action(words[1]), Sender: words[2]})
+		if err != want {
+			t.Errorf("%s: got %v, want %v", rule, err, want)
+		}
+	}
+}
+
 func TestRulesAndCorrectionsAreOneList(t *testing.T) {
 	u := newUser(t)
 	ann := u.account.Address

@@ -2,6 +2,7 @@ package part
 
 import (
 	"embed"
+	"errors"
 	"html/template"
 	"net/http"
 
@@ -28,24 +29,27 @@ func (c corrections) mount(shell *web.Shell) error {
 	p := sendersPage{c, shell, shell.LazyPage(files, "templates/*.html")}
 	shell.AddSettings(sidebar.Incoming, sidebar.Link{Path: path, Label: "correction.title"})
 	shell.Mount("GET "+path, web.Access{Role: web.User}, func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-		return p.show(w, r, v, http.StatusOK)
+		return p.show(w, r, v, "")
 	})
 	shell.Mount("POST "+path, web.Access{Role: web.User}, p.change)
 	return nil
 }
 
-// show renders the list. A status other than 200 says that the posted sender is invalid.
-func (p sendersPage) show(w http.ResponseWriter, r *http.Request, v *web.Visit, status int) error {
+// show renders the list. problem is the key of the text that refuses the posted sender, or "".
+func (p sendersPage) show(w http.ResponseWriter, r *http.Request, v *web.Visit, problem string) error {
 	lines, err := p.Senders(r.Context(), v.Account.Address)
 	if err != nil {
 		return err
 	}
 
+	status := http.StatusOK
+	if problem != "" {
+		status = http.StatusUnprocessableEntity
+	}
 	data := struct {
-		Lines          []correction.Listed
-		Sender, Action string
-		Invalid        bool
-	}{lines, r.PostFormValue("sender"), r.PostFormValue("treat"), status != http.StatusOK}
+		Lines                   []correction.Listed
+		Sender, Action, Problem string
+	}{lines, r.PostFormValue("sender"), r.PostFormValue("treat"), problem}
 	return p.shell.Render(w, r, v, web.View{Page: p.page, Data: data, Title: "correction.title", Status: status})
 }
 
@@ -61,8 +65,10 @@ func (p sendersPage) change(w http.ResponseWriter, r *http.Request, v *web.Visit
 	case err == nil, storage.KindOf(err) == storage.KindNotFound: // another tab may have been first
 		http.Redirect(w, r, path, http.StatusSeeOther)
 		return nil
+	case errors.Is(err, correction.ErrLocalSender):
+		return p.show(w, r, v, "correction.local")
 	case storage.KindOf(err) == storage.KindInvalid:
-		return p.show(w, r, v, http.StatusUnprocessableEntity)
+		return p.show(w, r, v, "correction.invalid")
 	}
 	return err
 }
