@@ -312,8 +312,8 @@ func (c accountCommands) accountLimitCommand() *cobra.Command {
 		}
 		return cli.Call(c.Invocation, cmd, operation, in, func(w io.Writer, out manage.LimitState) {
 			fmt.Fprintf(w,
-				"%s has sent %d messages to %d recipients since %s and may send %s to %s an hour\n",
-				out.Address, out.UsedMessages, out.UsedRecipients,
+				"%s has sent %s to %s since %s and may send %s to %s an hour\n",
+				out.Address, counted(out.UsedMessages, "messages"), counted(out.UsedRecipients, "recipients"),
 				out.Until.Add(-time.Hour).Local().Format("15:04"),
 				anyNumber(out.Messages, "messages"), anyNumber(out.Recipients, "recipients"))
 		})
@@ -324,6 +324,14 @@ func (c accountCommands) accountLimitCommand() *cobra.Command {
 func anyNumber(n int64, of string) string {
 	if n == 0 {
 		return "any number of " + of
+	}
+	return counted(n, of)
+}
+
+// counted returns a number with a noun, which is given in its regular plural.
+func counted(n int64, of string) string {
+	if n == 1 {
+		of = strings.TrimSuffix(of, "s")
 	}
 	return fmt.Sprint(n, " ", of)
 }
