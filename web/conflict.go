@@ -64,7 +64,8 @@ func (s *Shell) saveAtomically(w http.ResponseWriter, r *http.Request, v *Visit,
 	return save(w, r, v)
 }
 
-// unlessChanged wraps a handler so that a conflict with the stamp is shown instead.
+// unlessChanged wraps a handler so that it gets the posted form merged with what others have changed
+// since the stamp. If both have changed a field, it shows the conflict instead.
 func (s *Shell) unlessChanged(seen htmlform.Stamp, h Handler) Handler {
 	return func(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		page, err := s.currentPage(r, seen.Page)
@@ -77,9 +78,13 @@ func (s *Shell) unlessChanged(seen htmlform.Stamp, h Handler) Handler {
 			return errFormOutdated
 		}
 
-		changed := form.Conflicts(seen, r.PostForm)
+		merged := r.Clone(r.Context()) // a repeated attempt starts from what was posted
+		form.Merge(seen, merged.PostForm)
+		changed := form.Conflicts(seen, merged.PostForm)
 		if len(changed) == 0 {
-			return h(w, r, v)
+			merged.Form = nil
+			_ = merged.ParseForm() // only joins the query and PostForm
+			return h(w, merged, v)
 		}
 
 		for _, field := range changed {

@@ -102,6 +102,19 @@ func (f *Field) in(posted url.Values) []string {
 	return values[min(f.index, len(values)):min(f.index+1, len(values))]
 }
 
+// post replaces the field's share of the posted values by its own.
+func (f *Field) post(posted url.Values) {
+	values, _ := f.read()
+	switch {
+	case len(values) == 0:
+		posted.Del(f.Name)
+	case f.controls[0].checkable():
+		posted[f.Name] = values
+	case f.index < len(posted[f.Name]):
+		posted[f.Name][f.index] = values[0]
+	}
+}
+
 // typed reports whether the user enters the field's value, and does not choose it.
 func (f *Field) typed() bool {
 	c := f.controls[0]

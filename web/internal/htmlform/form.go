@@ -128,10 +128,16 @@ func (f *Form) Only() *Field {
 	return typed[0]
 }
 
-// Refill restores what the user has entered, except secrets and files.
+// Refill restores what the user has entered, except secrets and files. It leaves the fields that share a
+// name alone if the page has added or dropped one.
 func (f *Form) Refill(posted url.Values) {
+	namesakes := map[string]int{}
 	for _, field := range f.fields {
-		if !field.private() {
+		namesakes[field.Name]++
+	}
+
+	for _, field := range f.fields {
+		if !field.private() && (field.controls[0].checkable() || namesakes[field.Name] == len(posted[field.Name])) {
 			field.write(field.in(posted))
 		}
 	}

@@ -1,6 +1,7 @@
 package htmlform
 
 import (
+	"maps"
 	"net/url"
 	"strings"
 	"testing"
@@ -51,6 +52,42 @@ func TestConflicts(t *testing.T) {
 	}
 }
 
+func TestMergeOfDifferentFields(t *testing.T) {
+	seen := Parse([]byte(page)).Forms[0].Stamp("/")
+	for _, c := range []struct {
+		name, old, now, typed string
+		want                  string // the merged values that differ from the first page
+		conflicts             int
+	}{
+		{"text", "two", "three", "name=C", "name=C&text=one%0Athree", 0},
+		{"checkbox", " checked", "", "name=C", "keep=&name=C", 0},
+		{"choice", `"n"`, `"n" selected`, "name=C", "mode=n&name=C", 0},
+		{"the same field", "A &amp; B", "D", "name=C", "name=C", 1},
+		{"no edit", "two", "three", "", "", 1},
+		{"a secret", "two", "three", "name=C&secret=x", "name=C&secret=x", 1},
+		{"a further field", "two</textarea>", `three</textarea><input type="checkbox" name="more">`, "name=C", "name=C", 1},
+	} {
+		first := unchanged()
+		first.Set("secret", "")
+		posted := first.Clone()
+		typed, _ := url.ParseQuery(c.typed)
+		maps.Copy(posted, typed)
+
+		form := Parse([]byte(strings.Replace(page, c.old, c.now, 1))).Stamped(seen)
+		form.Merge(seen, posted)
+
+		got := url.Values{}
+		for name := range first {
+			if posted.Get(name) != first.Get(name) {
+				got.Set(name, posted.Get(name))
+			}
+		}
+		if conflicts := len(form.Conflicts(seen, posted)); got.Encode() != c.want || conflicts != c.conflicts {
+			t.Errorf("%s: got %s and %d conflicts, want %s and %d", c.name, got.Encode(), conflicts, c.want, c.conflicts)
+		}
+	}
+}
+
 func TestMarkQuotedField(t *testing.T) {
 	p, posted := Parse([]byte(page)), unchanged()
 	posted.Set("name", "Ann@x.example")
@@ -93,6 +130,8 @@ func FuzzPage(f *testing.F) {
 		seen, _ := ReadStamp(posted)
 		p.Sender("/", posted)
 		for _, f := range p.Forms {
+			f.Merge(seen, posted)
+			f.Refill(posted)
 			f.Conflicts(seen, posted)
 			f.KeepEdits(seen, posted)
 		}

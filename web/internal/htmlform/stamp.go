@@ -116,6 +116,23 @@ func (f *Form) Conflicts(seen Stamp, posted url.Values) (changed []*Field) {
 	return changed
 }
 
+// Merge gives each posted field that the user has not edited its current value, so that saving keeps
+// somebody else's change. It leaves all as it is where the user must look first: if they have edited nothing
+// or entered a secret, or if fields have come or gone, which may have moved the others.
+func (f *Form) Merge(seen Stamp, posted url.Values) {
+	edited := func(field *Field) bool { return !field.private() && !seen.has(field, field.in(posted)) }
+	hasSecret := func(field *Field) bool { return field.private() && strings.Join(field.in(posted), "") != "" }
+	if len(f.fields) != len(seen.fields) || !slices.ContainsFunc(f.fields, edited) || slices.ContainsFunc(f.fields, hasSecret) {
+		return
+	}
+
+	for _, field := range f.Conflicts(seen, posted) {
+		if !edited(field) {
+			field.post(posted)
+		}
+	}
+}
+
 // KeepEdits restores the fields that the user has changed since the stamp.
 func (f *Form) KeepEdits(seen Stamp, posted url.Values) {
 	for _, field := range f.fields {
