@@ -36,9 +36,12 @@ var families = []cause{
 	{"form.connection", regexp.MustCompile(`dial tcp|lookup \S+:|x509: certificate|unsupported protocol scheme`)},
 	{"form.limit", regexp.MustCompile(`an? (?:account|domain|site|environment) can (?:have|save) (?:at most )?(\d+)`)},
 	{"form.limit", regexp.MustCompile(`at most (\d+) [a-z ]+ are allowed`)},
-	{"form.account", regexp.MustCompile(`find account: not found`)},
+	{"form.account", regexp.MustCompile(`find account(?: \S+)?: not found`)},
 	{"form.hold", regexp.MustCompile(`under a legal hold`)},
 }
+
+// rawCauses are the families whose own texts mean nothing to a visitor, even in English.
+var rawCauses = []string{"form.duration", "form.zip", "form.account", "form.connection"}
 
 // errorLocation matches the part of an error that tells where in a document it arose, or how much was done before.
 var errorLocation = regexp.MustCompile(`\b(line|rule) \d+|after \d+ changes`)
@@ -58,7 +61,10 @@ func phraseOf(err error) (phrase Phrase, complete bool) {
 	if phrase := firstMatch(causes(), text); phrase.Key != "" && !strings.Contains(text, "\n") {
 		return phrase, !errorLocation.MatchString(text)
 	}
-	return firstMatch(families, text), false // a list of problems has no single cause
+
+	phrase = firstMatch(families, text) // a list of problems has no single cause
+	hasDetails := phrase.Key == "form.connection" || errorLocation.MatchString(text) || strings.Contains(text, "\n")
+	return phrase, slices.Contains(rawCauses, phrase.Key) && !hasDetails
 }
 
 // firstMatch returns the phrase of the cause that comes first in a text, since general advice follows the

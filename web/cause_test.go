@@ -56,11 +56,11 @@ func TestPartialTranslationKeepsEnglishText(t *testing.T) {
 		{"line 7: expected '=' after key", "Zeile 7", true},
 		{"env.DB is built in; choose another name", "fest eingebaut", false},
 		{"an account can have at most 100 tokens", "Grenze von 100", true},
-		{noUnit.Error(), "keine Dauer", true},
-		{zip.ErrFormat.Error(), "keine ZIP-Datei", true},
+		{noUnit.Error(), "keine Dauer", false},
+		{zip.ErrFormat.Error(), "keine ZIP-Datei", false},
 	} {
 		summary, more := (&Visit{Language: "de"}).Wrong(errors.New(c.text))
-		if !strings.Contains(summary, c.summary) || (more == c.text) != c.kept {
+		if !strings.Contains(summary, c.summary) || strings.EqualFold(more, c.text) != c.kept {
 			t.Errorf("%s: got %q and %q, want %q (English text kept: %v)", c.text, summary, more, c.summary, c.kept)
 		}
 	}

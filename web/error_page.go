@@ -15,7 +15,7 @@ import (
 type problem struct {
 	Text   string
 	Detail string
-	Node   string // the original error, in English
+	Node   string // the error in English, if Detail is only a generic text
 	Login  bool   // the session has ended
 }
 
@@ -31,6 +31,9 @@ var errorKinds = map[storage.Kind]struct {
 	storage.KindNoQuorum: {http.StatusServiceUnavailable, "quorum"}, storage.KindDenied: {http.StatusForbidden, "denied"},
 	storage.KindLimited: {http.StatusTooManyRequests, "limited"},
 }
+
+// keyOfKind returns the catalogue key of the text for all errors of a kind.
+func keyOfKind(kind storage.Kind) string { return "wrong." + cmp.Or(errorKinds[kind].word, "internal") }
 
 // statusTexts maps an HTTP status to the catalogue key of its explanation.
 var statusTexts = map[int]string{
@@ -91,7 +94,7 @@ func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error
 	}
 
 	p.Text = v.T(cmp.Or(statusTexts[status], "problem.refused"))
-	if statusTexts[status] != "" && p.Node != "" {
+	if statusTexts[status] != "" && p.Detail == v.T(keyOfKind(storage.KindOf(err))) {
 		p.Detail = "" // Text already describes the kind
 	}
 	if err := s.Render(w, r, v, View{Title: "problem.title", Page: s.pages.problem, Data: p, Status: status, Narrow: true}); err != nil {

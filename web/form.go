@@ -9,7 +9,8 @@ import (
 	"trivet/web/internal/htmlform"
 )
 
-// finishForms stamps the forms of a page that edit stored values, and shows a refusal beside its field.
+// finishForms stamps the forms of a page that edit stored values, and shows a refusal beside its field,
+// with all that was typed.
 func finishForms(document []byte, r *http.Request, v *Visit, refusal error) []byte {
 	if refusal == nil && !htmlform.MayEdit(document) {
 		return document
@@ -33,7 +34,7 @@ func finishForms(document []byte, r *http.Request, v *Visit, refusal error) []by
 	}
 
 	if refusal != nil && sender != nil {
-		sender.Unfold()
+		sender.Refill(r.PostForm)
 		markCause(sender, r.PostForm, v, refusal)
 	}
 	return page.Bytes()
@@ -50,7 +51,7 @@ func withoutOutcome(page url.URL) string {
 
 // markCause shows a refusal beside the field that has caused it, if that is known.
 func markCause(form *htmlform.Form, posted url.Values, v *Visit, refusal error) {
-	phrase, complete := phraseOf(refusal)
+	phrase, _ := phraseOf(refusal)
 	field := form.Field(strings.Fields(causingFields[phrase.Key])...)
 	if field == nil && causedByInput(refusal) {
 		field = form.Quoted(refusal.Error(), posted)
@@ -66,10 +67,7 @@ func markCause(form *htmlform.Form, posted url.Values, v *Visit, refusal error) 
 		return
 	}
 
-	message, _ := v.Wrong(withoutCommands(refusal))
-	if complete || phrase.Key != "" && v.Language != english {
-		message = v.Say(phrase)
-	}
+	message, _ := v.Wrong(refusal)
 	field.Mark(message)
 }
 
@@ -79,15 +77,6 @@ func causedByInput(err error) bool {
 		return true
 	}
 	return false
-}
-
-// withoutCommands removes a hint that names a command or a flag, which is of no use beside a field.
-func withoutCommands(err error) error {
-	typed, ok := err.(*storage.Error)
-	if !ok || !strings.Contains(typed.Hint, "'trivet ") && !strings.Contains(typed.Hint, "--") {
-		return err
-	}
-	return &storage.Error{Op: typed.Op, Kind: typed.Kind, Err: typed.Err}
 }
 
 // refusalOf returns the error for a key of the catalogue, or nil if key is empty.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -52,15 +53,26 @@ func (p Phrase) in(language string) string {
 	return translate(language, p.Key, args...)
 }
 
-// Say translates p into the visitor's language. It capitalises the first letter, unless the text is
-// verbatim or begins with an argument.
+// Say translates p into the visitor's language. On a page, it leaves out the clauses that name commands.
 func (v *Visit) Say(p Phrase) string {
+	if v.shell == nil {
+		return v.SayAll(p)
+	}
+	return withoutShell(v.SayAll(p))
+}
+
+// SayAll translates p with its commands. It capitalises the first letter, unless the text is verbatim or
+// begins with an argument.
+func (v *Visit) SayAll(p Phrase) string {
 	p.Key = v.variant(p.Key)
 	text := v.withHostNames(p.in(v.Language))
 	if strings.HasPrefix(translate(v.Language, p.Key), "%") || p.Key == "" {
 		return text
 	}
+	return capitalized(text)
+}
 
+func capitalized(text string) string {
 	first, size := utf8.DecodeRuneInString(text)
 	return string(unicode.ToUpper(first)) + text[size:]
 }
@@ -70,26 +82,30 @@ func Refusal(kind storage.Kind, key string, args ...any) error {
 	return &storage.Error{Kind: kind, Err: NewPhrase(key, args...)}
 }
 
-// Wrong returns the text of err in the visitor's language. An error is translated if it wraps a [Phrase]
-// or has a cause that the catalogue lists.
-// Other errors exist only in English: for another language, summary is a generic text for
-// the error's family or kind and more is the English text.
+// Wrong returns the text of err for a page, in the visitor's language. An error is translated if it wraps a
+// [Phrase] or has a cause that the catalogue lists.
+// Other errors exist only in English, as [PlainError] words them: for another language, summary is a generic
+// text for the error's family or kind, and more is the English text if that tells more.
 func (v *Visit) Wrong(err error) (summary, more string) {
-	var words Phrase
-	switch {
-	case errors.As(err, &words):
-		return v.Say(words), ""
-	case v.Language == english:
-		return err.Error(), ""
+	if words, ok := errors.AsType[Phrase](err); ok {
+		return v.SayAll(words), ""
 	}
 
-	switch cause, complete := phraseOf(err); {
-	case complete:
-		return v.Say(cause), ""
-	case cause.Key != "":
-		return v.Say(cause), err.Error()
+	plain, kind := PlainError(err), keyOfKind(storage.KindOf(err))
+	if plain == translate(english, kind) {
+		plain = ""
 	}
-	return v.T("wrong." + cmp.Or(errorKinds[storage.KindOf(err)].word, "internal")), err.Error()
+
+	cause, complete := phraseOf(err)
+	switch {
+	case v.Language == english && plain != "" && !slices.Contains(rawCauses, cause.Key):
+		return plain, ""
+	case complete:
+		return v.SayAll(cause), ""
+	case cause.Key != "":
+		return v.SayAll(cause), plain
+	}
+	return v.T(kind), plain
 }
 
 // Reason describes a reason of a spam verdict in the visitor's language. name identifies the

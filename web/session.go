@@ -65,7 +65,7 @@ func (s *Shell) visit(r *http.Request) (*Visit, error) {
 	}
 	if s.ready != nil {
 		if err := s.ready(); err != nil {
-			v.Problem = err.Error()
+			v.Problem = PlainError(err)
 		}
 	}
 

@@ -315,7 +315,7 @@ func (w *wizard) records(ctx context.Context, v *Visit) (r records) {
 		r.Certificate, err = w.backend.Certificate(ctx)
 	}
 	if err != nil {
-		r.Failed = err.Error()
+		r.Failed = PlainError(err)
 	}
 	return r
 }

@@ -277,7 +277,7 @@ func TestLoginRefusals(t *testing.T) {
 
 	ts.shell.SetAuth(fakeAuth{})
 	ts.store.err = &storage.Error{Op: "write", Kind: storage.KindNoQuorum, Hint: "wait"}
-	if r, body := ts.do("POST", "/login", form); r.StatusCode != 503 || !strings.Contains(body, "no quorum; wait") {
+	if r, body := ts.do("POST", "/login", form); r.StatusCode != 503 || !strings.Contains(body, "Too few nodes are reachable") {
 		t.Errorf("without a majority: %d %s", r.StatusCode, body)
 	}
 	if r, _ := ts.do("POST", "/login", url.Values{"address": {strings.Repeat("a", maxLoginBody)}}); r.StatusCode < 400 {
@@ -480,7 +480,7 @@ func TestProblemIsShown(t *testing.T) {
 		ts.logIn(address)
 		ts.ready = errors.New("no leader is known")
 		r, body := ts.do("GET", "/account", nil)
-		if r.StatusCode != http.StatusOK || !strings.Contains(body, "Nothing can be changed at the moment") || strings.Contains(body, "no leader is known") != why {
+		if r.StatusCode != http.StatusOK || !strings.Contains(body, "Nothing can be changed at the moment") || strings.Contains(body, "No leader is known") != why {
 			t.Errorf("%s: %d %s, want 200 and the warning (with its reason: %v)", address, r.StatusCode, body, why)
 		}
 	}

@@ -3,7 +3,6 @@ package jobs
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"trivet/internal/feature"
 	"trivet/node/control"
 	"trivet/storage"
+	"trivet/web"
 )
 
 // Job is the status of a background task started from the web pages. It is kept in memory only; an
@@ -87,7 +87,7 @@ func (r *Runner) Begin(
 		defer r.mu.Unlock()
 		started.Ended, started.Result = now(), result
 		if err != nil {
-			started.Error = withoutCommand(err)
+			started.Error = web.PlainError(err)
 			if errors.Is(context.Cause(stopped), errStopped) {
 				started.Error = errStopped.Error()
 			}
@@ -96,18 +96,6 @@ func (r *Runner) Begin(
 		r.stop = nil
 	}
 	return nil
-}
-
-// withoutCommand returns the text of err without a hint that suggests a trivet command, since web
-// users have no shell.
-func withoutCommand(err error) string {
-	var typed *storage.Error
-	if !errors.As(err, &typed) || !strings.Contains(typed.Hint, "'trivet ") {
-		return err.Error()
-	}
-	short := *typed
-	short.Hint = ""
-	return strings.Replace(err.Error(), typed.Error(), short.Error(), 1)
 }
 
 // Last returns the last job of a kind, or the zero Job.

@@ -67,7 +67,7 @@ func TestJobs(t *testing.T) {
 	if err := e.Begin("restore", "", time.Now, refuse); err != nil {
 		t.Fatal(err)
 	}
-	if got := ended("restore"); got.Error != "in the backup: find account: not found" {
+	if got := ended("restore"); got.Error != "in the backup: There is no such account." {
 		t.Errorf("the page says %q", got.Error)
 	}
 	if err := e.Begin("restore", "ann@example.org", time.Now, long); err != nil {

@@ -442,6 +442,12 @@ type part struct {
 // Of wraps data for a shared template.
 func (v view) Of(data any) part { return part{v.Visit, data, v.now} }
 
+// With returns a copy with other data, for a nested template.
+func (p part) With(data any) part {
+	p.Data = data
+	return p
+}
+
 // When formats t briefly, for a list.
 func (p part) When(t time.Time) string { return p.Visit.When(t, p.now) }
 

@@ -443,11 +443,11 @@ func TestProblems(t *testing.T) {
 	b := newBench(t).as("root@example.org")
 	b.fail["alias.add"] = &storage.Error{Op: "add alias", Kind: storage.KindExists, Hint: "remove the other one"}
 	status, body := b.post("/admin/addresses", "do", "alias-add", "address", "a@example.org", "targets", "b@example.org")
-	if status != 409 || !strings.Contains(body, "remove the other one") || !strings.Contains(body, `value="a@example.org"`) || !strings.Contains(body, "info@example.net") {
+	if status != 409 || !strings.Contains(body, "That already exists. Remove the other one") || !strings.Contains(body, `value="a@example.org"`) || !strings.Contains(body, "info@example.net") {
 		t.Errorf("%d\n%s", status, body)
 	}
 	b.fail["alias.add"] = &storage.Error{Op: "add alias", Kind: storage.KindExists, Hint: "the address is in use; see 'trivet account list' and 'trivet alias list'"}
-	if _, body := b.post("/admin/addresses", "do", "alias-add", "address", "a@example.org"); strings.Contains(body, "'trivet") || !strings.Contains(body, `the address is in use</span><br><a href="/admin/accounts">`) {
+	if _, body := b.post("/admin/addresses", "do", "alias-add", "address", "a@example.org"); strings.Contains(body, "'trivet") || !strings.Contains(body, `The address is in use</strong><br><a href="/admin/accounts">`) {
 		t.Errorf("a command is no advice in the browser:\n%s", body)
 	}
 	b.language = "de"
@@ -455,7 +455,7 @@ func TestProblems(t *testing.T) {
 		t.Errorf("a known cause in German:\n%s", body)
 	}
 	b.fail["alias.add"] = &storage.Error{Op: "add alias", Kind: storage.KindExists}
-	if _, body := b.post("/admin/addresses", "do", "alias-add", "address", "a@example.org"); !strings.Contains(body, `<strong>Das gibt es schon.</strong><br><span lang="en">add alias: already exists</span>`) {
+	if _, body := b.post("/admin/addresses", "do", "alias-add", "address", "a@example.org"); !strings.Contains(body, `<strong>Das gibt es schon.</strong></p>`) {
 		t.Errorf("a refusal of the node in German:\n%s", body)
 	}
 	if _, body := b.post("/admin/bans", "do", "ban-add", "network", "here"); !strings.Contains(body, "<strong>„here“ ist weder eine Adresse") {

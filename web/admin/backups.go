@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"trivet/internal/storage/restore"
+	"trivet/web"
 )
 
 // backupActions are the forms for backups. The leader makes and verifies backups asynchronously.
@@ -126,7 +127,7 @@ type backupsPage struct {
 		Backups  []backupInfo
 		Problems []string
 	}
-	Unseen   error // why the destination cannot be listed
+	Unseen   string // why the destination cannot be listed
 	Restored job[restored]
 }
 
@@ -175,6 +176,8 @@ func loadBackups(c *call) (any, error) {
 		p.Schedule.Keep.Days, p.Schedule.Keep.Weeks, p.Schedule.Keep.Months = 7, 4, 12
 		return p, nil
 	}
-	p.Unseen = c.ask("backup.list", object{}, &p.List)
+	if err := c.ask("backup.list", object{}, &p.List); err != nil {
+		p.Unseen = web.PlainError(err)
+	}
 	return p, c.ask("errand.show", object{"name": "restore"}, &p.Restored)
 }

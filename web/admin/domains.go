@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -130,7 +131,7 @@ var remedies = map[string]remedy{
 	"finding.encryption-schedule-advice": {"/admin/backups", "admin.backups", ""},
 	"finding.encryption-backups-advice":  {"/admin/backups", "admin.backups", ""},
 
-	// No page does these, so the finding shows the command.
+	// No page does these, so the link leads to the manual.
 	"finding.activation-advice": {"/docs/howto/move#what-waits-after-a-move-or-a-restore", "layout.docs",
 		"finding.activation-advice"},
 	"finding.waiting-advice": {"/docs/howto/move#what-waits-after-a-move-or-a-restore", "layout.docs",
@@ -151,6 +152,25 @@ var remedies = map[string]remedy{
 
 // Remedy returns the link for the finding's advice. Its Path is empty if there is none.
 func (f finding) Remedy() remedy { return remedies[f.Texts.Advice.Key] }
+
+// NeedsShell reports whether the finding has a command for which no page stands in.
+func (f finding) NeedsShell() bool {
+	hasPage := strings.HasPrefix(f.Remedy().Path, "/admin")
+	return len(f.Commands()) > 0 || !hasPage && web.NamesShell(f.Texts.Found.String()+"; "+f.Texts.Advice.String())
+}
+
+// zoneLine matches a DNS record, or one that is commented out.
+var zoneLine = regexp.MustCompile(`^(;|\S+\.\s)`)
+
+// Commands returns the finding's lines to copy that are for a shell.
+func (f finding) Commands() []string {
+	return slices.DeleteFunc(slices.Clone(f.Paste), zoneLine.MatchString)
+}
+
+// Records returns the finding's lines to copy that are for a DNS zone.
+func (f finding) Records() []string {
+	return slices.DeleteFunc(slices.Clone(f.Paste), func(line string) bool { return !zoneLine.MatchString(line) })
+}
 
 // findings holds the results of a health check.
 type findings []finding

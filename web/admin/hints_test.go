@@ -5,6 +5,23 @@ import (
 	"testing"
 )
 
+func TestCommandOfAFindingIsFoldedAway(t *testing.T) {
+	b := newBench(t)
+	found := `[{"status":"warn","paste":["sudo mkdir /srv"],"texts":{"advice":{"key":"finding.member-foreign"}}}]`
+	b.answers["domain.check"] = found
+
+	for address, hasShell := range map[string]bool{"root@example.org": true, "dora@example.org": false} {
+		_, page := b.as(address).get("/admin/domains/example.org?check=1")
+		open, folded, _ := strings.Cut(page, "data-shell>")
+		if strings.Contains(open, "trivet cluster") || strings.Contains(open, "sudo") || !strings.Contains(open, "each cluster may store mail") {
+			t.Errorf("%s: want the advice without its commands in:\n%s", address, open)
+		}
+		if got := strings.Contains(folded, "trivet cluster recover") && strings.Contains(folded, "sudo mkdir"); got != hasShell {
+			t.Errorf("%s: the commands are folded away: %t, want %t", address, got, hasShell)
+		}
+	}
+}
+
 func TestHintsFollowTheState(t *testing.T) {
 	b := newBench(t).as("root@example.org")
 	for _, c := range []struct{ path, operation, answer, hint string }{

@@ -1,56 +1,17 @@
 package admin
 
-import (
-	"errors"
-	"regexp"
-	"strings"
-
-	"trivet/storage"
-)
+import "regexp"
 
 // ProblemText returns the action's error in the visitor's language.
 func (v view) ProblemText() string {
-	summary, _ := v.Wrong(v.unhinted())
+	summary, _ := v.Wrong(v.Problem)
 	return summary
 }
 
-// ProblemNode returns the original English error if ProblemText is only a generic translation.
+// ProblemNode returns the error in English if ProblemText is only a generic text.
 func (v view) ProblemNode() string {
-	_, more := v.Wrong(v.unhinted())
+	_, more := v.Wrong(v.Problem)
 	return more
-}
-
-// unhinted returns the action's error without its hint, unless both are translated together.
-func (v view) unhinted() error {
-	var typed *storage.Error
-	if !errors.As(v.Problem, &typed) || v.translated() {
-		return v.Problem
-	}
-	short := *typed
-	short.Hint = ""
-	return &short
-}
-
-// translated reports whether the catalogue has the action's error in a language other than English.
-func (v view) translated() bool {
-	_, english := v.Wrong(v.Problem)
-	return v.Language != "en" && english == ""
-}
-
-// ProblemHint returns the error's hint without the parts that name commands or flags. ProblemRoom
-// links to the equivalent page instead.
-func (v view) ProblemHint() string {
-	var typed *storage.Error
-	if !errors.As(v.Problem, &typed) || v.translated() {
-		return ""
-	}
-	var parts []string
-	for part := range strings.SplitSeq(typed.Hint, "; ") {
-		if !strings.Contains(part, "'trivet ") && !strings.Contains(part, "--") {
-			parts = append(parts, part)
-		}
-	}
-	return strings.Join(parts, "; ")
 }
 
 // commandSections maps a command to the section that offers the same functions.
@@ -60,14 +21,10 @@ var commandSections = map[string]string{"account": "accounts", "alias": "address
 
 var hintedCommand = regexp.MustCompile(`'trivet ([a-z]+)`)
 
-// ProblemRoom returns the section equivalent to the command in the error's hint. It returns nil if
+// ProblemRoom returns the section equivalent to the command that the error names. It returns nil if
 // there is none, if it is the current page, or if the visitor may not see it.
 func (v view) ProblemRoom() *section {
-	var typed *storage.Error
-	if !errors.As(v.Problem, &typed) {
-		return nil
-	}
-	command := hintedCommand.FindStringSubmatch(typed.Hint)
+	command := hintedCommand.FindStringSubmatch(v.Problem.Error())
 	if command == nil {
 		return nil
 	}

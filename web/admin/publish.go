@@ -118,7 +118,7 @@ func loadPublish(c *call) (any, error) {
 	}
 	err = c.ask("domain.publish.plan", object{"domain": p.Domain, "replace": p.Replace}, &p.Plan)
 	if storage.KindOf(err) == storage.KindInvalid { // the page must still offer new credentials
-		p.Failure, err = err.Error(), nil
+		p.Failure, err = web.PlainError(err), nil
 	}
 	return p, err
 }

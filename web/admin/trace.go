@@ -51,7 +51,7 @@ func (c *call) trace(q mailtrace.Query) (tracePage, error) {
 	p := tracePage{Query: q, scope: c.scope}
 	err := c.ask("trace", q, &p.Traces)
 	if err != nil && storage.KindOf(err) == storage.KindInvalid {
-		p.Problem, err = err.Error(), nil
+		p.Problem, err = web.PlainError(err), nil
 	}
 	for _, t := range p.Traces {
 		for i := range t.Outcomes {
