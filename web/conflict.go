@@ -93,6 +93,7 @@ func (s *Shell) unlessChanged(seen htmlform.Stamp, h Handler) Handler {
 
 		form.Warn(v.T("form.conflict"))
 		form.KeepEdits(seen, r.PostForm)
+		form.MarkTyped(r.PostForm)
 		sendPage(w, r, page.Bytes(), http.StatusConflict)
 		return nil
 	}

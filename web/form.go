@@ -35,6 +35,7 @@ func finishForms(document []byte, r *http.Request, v *Visit, refusal error) []by
 
 	if refusal != nil && sender != nil {
 		sender.Refill(r.PostForm)
+		sender.MarkTyped(r.PostForm)
 		markCause(sender, r.PostForm, v, refusal)
 	}
 	return page.Bytes()

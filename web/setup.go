@@ -253,7 +253,6 @@ func (w *wizard) render(
 		Status:  status,
 		Refusal: refusalOf(page.Problem),
 		Styles:  []string{"setup.css"},
-		Modules: []string{"setup.js"},
 	})
 }
 

@@ -185,7 +185,7 @@ func TestBrowserBackupsAndCertificate(t *testing.T) {
 	b.Send("backup-set", "is not an absolute path", "where", "backups")
 	shelf := filepath.Join(t.TempDir(), "backups")
 	b.Send("backup-set", "The schedule is saved", "where", shelf)
-	b.Until(`document.querySelectorAll("[data-again=backups] tbody tr").length === 1`) // by itself
+	b.Until(`document.querySelectorAll("main tbody tr").length === 1`) // by itself
 	b.Do("check", browser.Click(browser.Form("backup-check")+" button"))
 	b.Text("The check begins within seconds")
 	b.Text("intact")

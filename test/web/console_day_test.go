@@ -108,7 +108,7 @@ func (s consoleShop) saveAs(name string) {
 		s.Do("name it", chromedp.SetValue("#save [name=name]", name), browser.Click("#save [name=shared]"))
 	}
 	s.click(`#save [type=submit]`)
-	s.Until(`!document.querySelector("[open] > #save")`)
+	s.Until(`!document.querySelector("[open] > #save:not([data-typed])")`)
 }
 
 func (s consoleShop) saveAndUndo() {

@@ -25,7 +25,7 @@ func TestBrowserSaveBar(t *testing.T) {
 	b.Do("change", chromedp.SetValue("textarea[name=targets]", "nonsense"),
 		browser.Click("[name=digest]"), chromedp.SetValue("[name=quota]", "500"))
 	b.Shots("savebar")
-	b.Do("be refused", save, chromedp.WaitVisible(".toast"),
+	b.Do("be refused", save, chromedp.WaitVisible(`[name=targets][aria-invalid]`),
 		chromedp.SetValue("textarea[name=targets]", "ann@elsewhere.example"), save)
 	b.Until(`document.querySelector(".savebar").hidden`)
 	b.Text("of 500 MB")

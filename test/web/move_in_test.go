@@ -77,7 +77,7 @@ func TestBrowserWizardMovesIn(t *testing.T) {
 	b.Send("backup-set", "not a directory", "where", file+"/backups") // the key must survive this
 	destination := t.TempDir()
 	b.Send("backup-set", "If an import ends later", "where", destination)
-	b.Do("see the backup", chromedp.WaitVisible("[data-again=backup] .notice.ok"))
+	b.Do("see the backup", chromedp.WaitVisible("#first-backup .notice.ok"))
 	n.Run("backup list "+destination, "age1")
 	b.Shots("move-backup")
 }

@@ -108,7 +108,7 @@ func TestBrowserSendsOnceAfterALostAnswer(t *testing.T) {
 
 func TestBrowserScriptErrorIsNoLostConnection(t *testing.T) {
 	t.Parallel()
-	n, _, b := proxiedBrowser(t, "document.title = next.title", "missing()")
+	n, _, b := proxiedBrowser(t, "document.title = this.next.title", "missing()")
 	b.Open("/mail/compose")
 	b.Do("wait for the editor", chromedp.WaitVisible(".paper"))
 	writeToBob(b)

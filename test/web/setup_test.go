@@ -105,7 +105,7 @@ func TestBrowserSetup(t *testing.T) {
 		t.Errorf("elsewhere, %d messages arrived", len(got))
 	}
 	arrive(n, "friend@elsewhere.example", "admin@"+domain)
-	b.Do("shows up", chromedp.WaitVisible(`//*[@data-part="arrivals"]//strong[.="friend@elsewhere.example"]`)) // by itself
+	b.Do("shows up", chromedp.WaitVisible(`//section[@aria-live]//strong[.="friend@elsewhere.example"]`)) // by itself
 	b.Shots("setup-message")
 	w.Address("blocked.example") // nobody listens there
 	b.Do("send in vain", chromedp.SetValue("[name=to]", "x@blocked.example"), browser.Click("form[action='/setup/message'] button"))

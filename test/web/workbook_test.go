@@ -25,7 +25,7 @@ func (s consoleShop) importWorkbook() {
 	s.Open("/sql/shop/files")
 	s.chooseWorkbook("empty.xlsx")
 	s.click("#import .primary")
-	s.Until(`/is empty/.test(document.querySelector("[data-part=told] .fail")?.textContent)`)
+	s.Until(`/is empty/.test(document.querySelector("#told .fail")?.textContent)`)
 
 	s.chooseWorkbook("payment.xlsx", workbooks.Sheet{{"notes"}}, workbooks.Sheet{{"payer", "amount"}, {"Ann", "1.234"}})
 	s.click("#import .primary")

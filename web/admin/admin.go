@@ -186,15 +186,6 @@ type group struct {
 // Everything reports whether the visitor is a system administrator.
 func (v view) Everything() bool { return v.scope.all }
 
-// Key returns the page's data-key. A page with a result or an error gets a unique key, so that the
-// browser scrolls to the top where these are shown.
-func (v view) Key() string {
-	if v.Problem == nil && v.Result == nil && v.Secret == "" {
-		return v.req.URL.Path
-	}
-	return v.req.URL.Path + " " + v.now.Format(time.RFC3339Nano)
-}
-
 // In reports whether the current page is at or below a sidebar path.
 func (v view) In(path string) bool {
 	if len(v.Tabs) > 0 {

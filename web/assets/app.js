@@ -1,5 +1,5 @@
 // What all pages share. Every page works without it; with it, links and forms inside of [data-live] change only
-// the parts of the page that differ, and news arrive by themselves. Modules of rooms import from it
+// what differs (patch.js), and news arrive by themselves. Modules of rooms import from it
 // by the name "asset:app.js".
 
 const root = document.documentElement, banner = document.getElementById("offline");
@@ -19,50 +19,54 @@ if (!enhanced) {
 const toasts = document.createElement("div");
 toasts.className = "toasts";
 toasts.setAttribute("role", "status");
-toasts.dataset.live = "";
+toasts.dataset.live = toasts.dataset.extra = "";
 document.body.append(toasts);
 
-/** say shows a message for a while, a long one for longer: a text or what is in an element; action is an element to show beside it. */
+/** say shows a message for a while, a long one for longer: a text or what is in an element; action is an element to show beside it.
+ * The next message takes its place, unless it has a button such as Undo. */
 export function say(text, action, seconds = 6) {
   const toast = document.createElement("div"), p = document.createElement("p");
   toast.className = "toast";
   p.append(...(text.childNodes ?? [text]));
   toast.append(p, ...(action ? [action] : []));
-  toasts.replaceChildren(toast);
+  for (const old of toasts.querySelectorAll(".toast:not(:has(button))")) old.remove();
+  toasts.append(toast);
   setTimeout(() => toast.remove(), Math.max(seconds, p.textContent.length / 8) * 1000);
   return toast;
 }
 
-// parts are the elements that are exchanged, by the name in data-part.
-const parts = (root) => new Map([...root.querySelectorAll("[data-part]")].map((e) => [e.dataset.part, e]));
-
-// exchange takes from another page what differs, and reports whether that was possible: both have the same
-// [data-app]. What scrolled stays where it was if it shows the same thing (data-key).
-function exchange(next, quiet) {
-  const [from, to] = [next.querySelector("[data-app]"), document.querySelector("[data-app]")];
-  if (!from || !to || from.dataset.app !== to.dataset.app) return false;
-  if (next.documentElement.dataset.account !== root.dataset.account) return false;
-  const news = parts(next), focused = document.activeElement;
-  let begin; // what gets the focus
-  const way = focused?.id ? "#" + CSS.escape(focused.id) : focused?.dataset?.focus ? `[data-focus="${focused.dataset.focus}"]` : "";
-  for (const [name, old] of parts(document)) {
-    const fresh = news.get(name);
-    if (!fresh || fresh.isEqualNode(old) || (old.hasAttribute("data-hold") && old.dataset.key === fresh.dataset.key)) continue;
-    if (quiet && old.dataset.version && old.dataset.version === fresh.dataset.version) continue;
-    const top = old.dataset.key === fresh.dataset.key ? old.scrollTop : 0;
-    if (old.matches(":popover-open")) old.hidePopover();
-    old.replaceWith(document.adoptNode(fresh));
-    fresh.scrollTop = top;
-    begin ??= fresh.querySelector("[autofocus]"); // browsers heed it only when a page is loaded
-  }
-  for (const a of ["class", "data-pane", "data-state"]) if (from.hasAttribute(a)) to.setAttribute(a, from.getAttribute(a));
-  document.title = next.title;
-  if (!focused?.checkVisibility()) begin ??= [way && document.querySelector(way), ...[...document.querySelectorAll("[data-land]")].reverse()].find((e) => e && e.checkVisibility());
-  begin?.focus({ preventScroll: true });
-  begin?.closest("[data-reveal]")?.scrollIntoView();
-  if (focused?.selectionEnd && begin?.value === focused.value) begin.setSelectionRange(focused.selectionStart, focused.selectionEnd);
-  return true;
+/** ownedByScript returns the custom or [data-whole] element that is or contains an element, if any. */
+export function ownedByScript(element) {
+  return element && (element.localName.includes("-") || element.hasAttribute("data-whole") ? element : ownedByScript(element.parentElement));
 }
+
+/** sentAs has the markup in which the server sent each such element. */
+export const sentAs = new WeakMap();
+for (const e of document.querySelectorAll(":not(:defined), [data-whole]")) sentAs.set(e, e.outerHTML);
+
+/** isChanged reports whether a field differs from what the server sent. */
+export function isChanged(field) {
+  if (field.options) return field.selectedIndex !== Math.max(field.length ? 0 : -1, [...field].findIndex((o) => o.defaultSelected));
+  if (field.matches('[type="checkbox"], [type="radio"]')) return field.checked !== field.defaultChecked;
+  if (!field.matches("input, textarea") || field.value === field.defaultValue) return false;
+  const untouched = document.createElement(field.localName); // browsers normalise some values, such as times
+  untouched.setAttribute("type", field.type);
+  untouched.defaultValue = field.defaultValue;
+  return field.value !== untouched.value;
+}
+
+/** isTyped reports whether a form has input that nothing has stored. A choice counts only where it edits stored values. */
+export function isTyped(form) {
+  if (!root.dataset.account || !form.matches('[method="post"]:not([data-hold])')) return false;
+  const counts = form.matches("[data-save], [data-edits]") ? "*" : 'textarea, input:not([type="checkbox"], [type="radio"])';
+  return form.hasAttribute("data-typed") || [...form.elements].some((f) => f.matches(counts) && f.type !== "password" && isChanged(f));
+}
+
+let agreed; // whether the user has agreed to leave what is typed, or is sending it
+addEventListener("input", () => (agreed = false));
+const unsaved = (except) => [...document.forms].some((form) => form !== except && isTyped(form));
+/** mayLeave asks before the browser loads another page, if that drops the input of a form other than one. */
+const mayLeave = (except) => (agreed = !unsaved(except) || confirm(root.dataset.leave));
 
 /** within reports whether the files that were chosen in a form are within its data-limit, in octets, and says data-large if not. */
 export function within(form) {
@@ -122,15 +126,9 @@ keepPagesOf(root.dataset.account);
 if (root.dataset.account) navigator.serviceWorker?.register("/worker.js").catch(() => {});
 navigator.serviceWorker?.addEventListener("message", () => reachable(false));
 
-let typed, waiting; // the form that was typed in last, and what ends a wait for the server
-addEventListener("input", ({ target }) => {
-  const form = target.form ?? target.closest("form");
-  if (!enhanced || form?.method !== "post" || !root.dataset.account) return;
-  waiting?.(false); // half a change must not go out
-  if (target.type !== "checkbox" && !form.matches("[data-save]")) typed = form;
-});
-const atRisk = () => !banner.hidden && typed?.isConnected;
-addEventListener("beforeunload", (e) => (waiting || atRisk()) && e.preventDefault());
+let waiting; // ends a wait for the server
+addEventListener("input", () => waiting?.(false)); // half a change must not go out
+addEventListener("beforeunload", (e) => enhanced && (waiting || (!agreed && unsaved())) && e.preventDefault());
 
 /** online waits for the server, and reports whether a form is still to be sent then. */
 export async function online(form) {
@@ -160,17 +158,19 @@ export function busy(control, work) {
 export const problemOf = (page) =>
   page.querySelector("main .notice.fail, [data-problem]") ?? page.querySelector("main h1");
 
+let questioned; // the form whose input the last question carries
 /**
  * showQuestion asks in a dialog what the page that answered a form asks, if it does.
  * @param {Document} page
  * @returns {boolean} whether it does
  */
-export function showQuestion(page) {
+function showQuestion(page) {
   const question = page.querySelector("form[data-question]");
   if (!question) return false;
 
   const dialog = document.createElement("dialog");
   dialog.setAttribute("aria-labelledby", "question");
+  dialog.dataset.extra = "";
   dialog.append(question);
   dialog.addEventListener("close", () => dialog.remove());
   question.querySelector("a").addEventListener("click", (e) => {
@@ -183,9 +183,6 @@ export function showQuestion(page) {
   return true;
 }
 
-/** updateFields shows in a form what the page that answered it says about its fields. */
-export const updateFields = (form, page) => import(root.dataset.fields).then((fields) => fields.update(form, page), () => {});
-
 let queue;
 /** queueBy names who takes the forms of buttons with data-queue that cannot be sent now. */
 export const queueBy = (taker) => (queue = taker);
@@ -193,13 +190,16 @@ export const queueBy = (taker) => (queue = taker);
 // load leaves a page to the browser, once the work that is under way has heard how it ended.
 const load = (url) => Promise.allSettled(unfinished).then(() => location.assign(url));
 
-let asking, refused; // what is under way, and what is said of the last that was refused
-/** visit shows another page of the same room; body is a form's, which is posted, and bar shows how far that is. A quiet one gives way to
- * what somebody asked for, and shows nothing when quiet, a function, says that it would disturb. */
-export async function visit(url, { form, body, bar, keep = false, replace = !!body, quiet } = {}) {
+let asking, posting, objection; // the request that is under way, the last form that was sent, and the notice of its failure
+/** visit shows another page of the same room, and reports whether it did and nothing was refused. body is a form's, which is posted, and
+ * bar shows how far that is. A quiet visit gives way to what somebody asked for. A link that discards drops the input of form. */
+export async function visit(url, options = {}) {
   if (!enhanced) return void location.assign(url);
-  if (quiet && (asking || waiting)) return false;
-  if (!body && atRisk() && (quiet || !confirm(root.dataset.leave))) return false;
+  if (!options.body) return request(url, options);
+  return (posting = Promise.allSettled([posting]).then(() => request(url, options))); // forms take turns, so that each gets its answer
+}
+
+async function request(url, { form, body, bar, keep = false, replace = !!body, quiet = false }) {
   waiting?.(false);
   asking?.abort();
   const mine = (asking = new AbortController()), asked = performance.now();
@@ -207,42 +207,38 @@ export async function visit(url, { form, body, bar, keep = false, replace = !!bo
   const headers = { Accept: "text/html", ...(quiet && { Purpose: "refresh" }) }; // a refresh marks nothing as read
   let answer, html;
   try {
+    const { Patch, stateOf } = await import(root.dataset.patch);
+    const sent = new Map([...(form?.elements ?? [])].map((field) => [field, stateOf(field)]));
     answer = bar ? await post(url, body, bar) : await fetch(url, { method: body ? "POST" : "GET", body, signal: mine.signal, headers });
     if (mine.signal.aborted) return !!bar && answer.ok; // an upload goes on behind the next page
     if (!answer.status) throw new TypeError("no answer");
     html = await answer.text();
     reachable(!answer.headers?.has("Trivet-Offline"));
-    if (quiet && !banner.hidden) return false; // the stored copy is no news
-    const next = new DOMParser().parseFromString(html, "text/html");
-    if (quiet && !quiet()) return false;
-    if (body && showQuestion(next)) return false;
-    const refusal = new CustomEvent("tv:refused", { detail: next, cancelable: true });
-    if (!answer.ok && body && !document.dispatchEvent(refusal)) return false; // the room says it
-    if (!answer.ok && (body || quiet || !next.querySelector("[data-app]"))) { // a page that was asked for says itself what is wrong
-      if (form) await updateFields(form, next);
-      if (!quiet) refused = say(problemOf(next) ?? answer.statusText, next.querySelector("[data-login]"), 20);
-      return false;
-    }
-    if (mine.signal.aborted) return false;
-    if (!exchange(next, quiet)) {
-      if (!quiet) location.assign(answer.url);
-      return false;
-    }
-    refused?.remove();
-    if (!keep && answer.url !== location.href) history[replace ? "replaceState" : "pushState"](null, "", answer.url);
-    document.dispatchEvent(new CustomEvent("tv:shown", { detail: { posted: !!body, quiet: !!quiet, asked } }));
-    return true;
+    if (mine.signal.aborted || (quiet && (!banner.hidden || engaged()))) return false; // the stored copy is no news
+    const next = new DOMParser().parseFromString(html, "text/html"), refused = !!body && !answer.ok;
+    if (body && showQuestion(next)) return (questioned = form), false;
+    const patch = isSameApp(next, answer, quiet) && new Patch(next, { quiet, form, sent, refused });
+    if (!patch || (patch.loses && (quiet || refused))) return quiet ? false : leaveFor(next, answer, form, refused);
+    if (patch.loses && !confirm(root.dataset.leave)) return stay(form, body);
+    if (!quiet) objection?.remove();
+    if (!keep && !refused && answer.url !== location.href) history[replace ? "replaceState" : "pushState"](null, "", answer.url);
+    shownAt = location.href;
+    patch.apply();
+    if (body && !answer.redirected) showOutcome();
+    document.dispatchEvent(new CustomEvent("tv:shown", { detail: { posted: !!body, quiet, asked, form, refused } }));
+    guardRow();
+    return !refused;
   } catch (e) {
     if (html !== undefined) { // the answer has come, so the error is the script's
       reportError(e);
       if (quiet || (body && !answer.redirected)) say(root.dataset.broken, undefined, 20);
-      else load(answer.url);
+      else if (mayLeave(form)) load(answer.url);
       return !quiet && !!body && answer.ok;
     }
     if (e.name === "AbortError" || quiet) return false;
     const why = root.dataset[body && banner.hidden ? "unknown" : "offline"];
-    if ((await probe()) === undefined || body) refused = say(why);
-    else location.assign(url); // it leads where only the browser can follow
+    if ((await probe()) === undefined || body) objection = say(why);
+    else if (mayLeave(form)) location.assign(url); // it leads where only the browser can follow
     return false;
   } finally {
     if (asking === mine) asking = null;
@@ -250,16 +246,86 @@ export async function visit(url, { form, body, bar, keep = false, replace = !!bo
   }
 }
 
+// isSameApp reports whether the scripts and style sheets of this page serve another. A refresh of a page without [data-app] needs none.
+function isSameApp(next, answer, quiet) {
+  const [from, to] = [next, document].map((page) => page.querySelector("[data-app]")?.dataset.app);
+  return from === to && (to || (quiet && answer.ok && !answer.redirected)) && next.documentElement.dataset.account === root.dataset.account;
+}
+
+// leaveFor deals with an answer that cannot be patched in: it says the problem, or leaves the page to the browser.
+function leaveFor(next, answer, form, refused) {
+  if (refused || (!answer.ok && !next.querySelector("[data-app]"))) objection = say(problemOf(next) ?? answer.statusText, next.querySelector("[data-login]"), 20);
+  else if (mayLeave(form)) location.assign(answer.url);
+  return false;
+}
+
+let shownAt = location.href; // the address of the page that is shown, which Back has already changed
+// stay keeps the page because of what is typed in it. A form that was posted has still had its effect.
+function stay(form, body) {
+  if (wentBack) history.pushState(null, "", shownAt);
+  if (!body) return false;
+  form?.reset();
+  refresh();
+  return true;
+}
+
+// showOutcome brings into view what only the answer to a form says, and keeps it through refreshes.
+function showOutcome() {
+  const outcome = document.querySelector("main .notice.fail[role=alert]") ?? document.querySelector("[data-once]");
+  outcome?.toggleAttribute("data-once", true);
+  if (!document.activeElement.ariaInvalid) outcome?.scrollIntoView({ block: "nearest" });
+}
+
+// The page does not change under a finger, or behind a dialog.
+const engaged = () => document.querySelector("main :active, [data-dragged], dialog[open]");
+
+let due; // the timer of the next refresh
+/** refresh loads the page again as soon as that disturbs nothing. Listeners of tv:refresh may add to its URL. */
+export function refresh() {
+  due ||= setTimeout(async () => {
+    due = 0;
+    if (asking || waiting || unfinished.size || engaged()) return refresh();
+    const url = new URL(location.href);
+    document.dispatchEvent(new CustomEvent("tv:refresh", { detail: url }));
+    const shown = await visit(url, { replace: true, quiet: true });
+    if (!shown && (asking || engaged())) refresh();
+  }, 200);
+}
+
+// A click is meant for the row that was under the pointer. One that has just moved there takes none, as after a double click.
+let pointer, clicked;
+const rowOf = (element) => element?.closest?.("li, tr");
+function guardRow() {
+  const row = pointer && rowOf(document.elementFromPoint(pointer.x, pointer.y));
+  if (!row || row === pointer.row) return;
+  pointer.row = row;
+  row.dataset.arrived = "";
+  setTimeout(() => delete row.dataset.arrived, 500);
+}
+for (const type of ["pointermove", "pointerdown"]) addEventListener(type, ({ clientX: x, clientY: y, target }) => {
+  if (pointer && Math.hypot(x - pointer.x, y - pointer.y) < 8) return;
+  if (pointer?.row) delete pointer.row.dataset.arrived;
+  pointer = { x, y, row: rowOf(target) };
+}, true);
+addEventListener("click", (e) => {
+  const begunElsewhere = e.detail > 1 && !clicked; // on the page before this one
+  if (e.detail && e.target.closest?.(begunElsewhere ? "button" : "[data-arrived] button")) return e.preventDefault(), e.stopImmediatePropagation();
+  clicked = true;
+  setTimeout(guardRow);
+}, true);
+
 /** cancel abandons the visit that is under way. */
 export const cancel = () => asking?.abort();
 
 addEventListener("click", (e) => {
   for (const open of document.querySelectorAll("details.menu[open]")) if (!open.contains(e.target)) open.open = false;
-  const a = e.target.closest?.("[data-live] a[href]");
+  const a = e.target.closest?.("a[href]");
   if (!a || !enhanced || e.defaultPrevented || e.button || e.metaKey || e.ctrlKey || e.shiftKey || e.altKey || a.target || a.hasAttribute("download")) return;
-  if (a.origin !== location.origin || a.hasAttribute("data-plain") || a.getAttribute("href").startsWith("#")) return;
+  if (a.getAttribute("href").startsWith("#")) return;
+  const form = a.hasAttribute("data-discard") ? a.closest("form") : undefined;
+  if (a.origin !== location.origin || a.hasAttribute("data-plain") || !a.closest("[data-live]")) return mayLeave(form) || e.preventDefault();
   e.preventDefault();
-  busy(a, visit(a.href)).then(() => a.closest(":popover-open")?.hidePopover());
+  busy(a, visit(a.href, { form })).then(() => a.closest(":popover-open")?.hidePopover());
 });
 
 addEventListener("submit", (e) => {
@@ -269,10 +335,11 @@ addEventListener("submit", (e) => {
   if (!enhanced && !logout) return void (queue && button?.dataset.queue && submitOrQueue(e));
   if (form.matches('[action="/theme"]')) form.back.value = location.pathname + location.search; // links have changed the page since it was loaded
   if (!within(form) || (ask && !confirm(ask))) return e.preventDefault();
-  if (logout) keepPagesOf(null); // whether or not the server hears of it
   const live = form.closest("[data-live]") && !form.hasAttribute("data-plain") && !button?.hasAttribute("data-plain");
+  if (!live && !mayLeave(form.matches("dialog [data-question]") ? questioned : form)) return e.preventDefault();
+  if (logout) keepPagesOf(null); // whether or not the server hears of it
   // What cannot be taken back never waits.
-  const waits = form === typed && !ask && !button?.matches(".danger, [data-queue]");
+  const waits = isTyped(form) && !ask && !button?.matches(".danger, [data-queue]");
   if (!live && !waits && banner.hidden) return;
   e.preventDefault();
   if (!live && !waits) return say(root.dataset.offline);
@@ -308,7 +375,7 @@ export async function submit(form, button) {
   form.closest(".toast")?.remove(); // its action works once
   if (form.method === "get") {
     url.search = new URLSearchParams(data);
-    return visit(url);
+    return visit(url, { form });
   }
   // Only what has certainly not been sent may be sent later, so the server is asked first.
   if (queue && button?.dataset.queue && (await probe()) === undefined) return enqueue(url, button);
@@ -316,7 +383,11 @@ export async function submit(form, button) {
   return visit(url, { form, body: data, bar: form.querySelector("progress") });
 }
 
-addEventListener("popstate", () => enhanced && busy(null, visit(location.href, { keep: true })));
+let wentBack;
+addEventListener("popstate", () => {
+  wentBack = enhanced;
+  if (enhanced) busy(null, visit(location.href, { keep: true })).then(() => (wentBack = false));
+});
 addEventListener("keydown", (e) => {
   if (e.key !== "Escape") return;
   for (const open of document.querySelectorAll("details.menu[open]")) {
@@ -355,23 +426,12 @@ if (enhanced) customElements.define("tv-copy", class extends HTMLElement {
   }
 });
 
-/** <tv-again seconds="N"> keeps what has data-again up to date, and leaves forms alone. */
+/** <tv-again seconds="N"> refreshes a page that has no events. */
 if (enhanced) customElements.define("tv-again", class extends HTMLElement {
   connectedCallback() {
-    this.timer = setInterval(() => document.hidden || this.look(), this.getAttribute("seconds") * 1000);
+    this.timer = setInterval(() => document.hidden || refresh(), this.getAttribute("seconds") * 1000);
   }
   disconnectedCallback() {
     clearInterval(this.timer);
-  }
-  async look() {
-    try {
-      const answer = await fetch(location.href, { headers: { Accept: "text/html" } });
-      if (!answer.ok || !this.isConnected) return;
-      const next = new DOMParser().parseFromString(await answer.text(), "text/html");
-      for (const old of document.querySelectorAll("[data-again]")) {
-        const fresh = next.querySelector(`[data-again="${old.dataset.again}"]`);
-        if (fresh && !fresh.isEqualNode(old) && !old.contains(document.activeElement)) old.replaceWith(document.adoptNode(fresh));
-      }
-    } catch {} // the next time, then
   }
 });

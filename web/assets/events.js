@@ -1,10 +1,11 @@
 // @ts-check
 // <tv-events src="/room/events" names="NAME …"> hands on what the server sends: event NAME becomes
-// tv:NAME on the document. A stream begins with the current state, so a new one makes up for a gap.
+// tv:NAME on the document, and "state" refreshes a page whose data-state differs. A stream begins
+// with the current state, so a new one makes up for a gap.
 //
 // Over HTTP/1.1 a browser has six connections to a server, so its tabs share one stream. The tab
 // that was shown last has it, because a hidden tab may be frozen.
-import { probe } from "asset:app.js";
+import { probe, refresh } from "asset:app.js";
 
 /** Milliseconds until a closed stream is opened again. The wait doubles after each failure. */
 const waits = { first: 500, longest: 8000 };
@@ -24,6 +25,21 @@ function show(news) {
     login.hidden = !news.loggedOut;
   }
 }
+
+/** The server's last state, and when it came. */
+let latest = { state: "", at: 0 };
+
+/** @param {number} asked when the page was requested */
+function catchUp(asked) {
+  const shown = document.querySelector("[data-app]")?.getAttribute("data-state");
+  if (latest.at > asked && latest.state !== shown) refresh();
+}
+
+document.addEventListener("tv:state", (e) => {
+  latest = { state: /** @type {CustomEvent} */ (e).detail, at: performance.now() };
+  catchUp(0);
+});
+document.addEventListener("tv:shown", (e) => catchUp(/** @type {CustomEvent} */ (e).detail.asked));
 
 /** @param {number} milliseconds */
 const pause = (milliseconds) => new Promise((resolve) => setTimeout(resolve, milliseconds));

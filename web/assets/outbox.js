@@ -72,6 +72,7 @@ async function show() {
   const rows = entries.filter(({ id }) => !held.some(({ name }) => name === id)).map((entry) => {
     const row = template.content.firstElementChild.cloneNode(true);
     row.id = "unsent-" + entry.id;
+    row.dataset.extra = "";
     row.open = document.getElementById(row.id)?.open;
     const [edit, discard] = row.querySelectorAll("button");
     const own = entry.account === account, problem = own ? entry.problem : text.foreign;
@@ -136,7 +137,6 @@ queueBy(async (url, data, { form, dataset, name: button }) => {
     if (copy) copies.set(form, copy);
     throw error;
   });
-  form.closest("[data-hold]")?.removeAttribute("data-hold");
   form.remove();
   if (enhanced) await visit(dataset.queue); // another browser would leave this page for a proxy's error
   return true;

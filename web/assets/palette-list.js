@@ -32,7 +32,7 @@ function commands() {
     .filter((control) => {
       const name = ` ${fold(nameOf(control)).replaceAll("/", " ")}`;
       const available =
-        control.closest(".side") || control.closest("[data-part]")?.checkVisibility();
+        control.closest(".side") || control.closest(".pane, main")?.checkVisibility();
       const rare = !field.value && control.closest(".menu > :not(summary)");
       return available && !rare && words.every((word) => name.includes(` ${word}`));
     });

@@ -22,6 +22,7 @@ function send(input) {
 function open(e) {
   e.preventDefault();
   if (dialog.open) return;
+  dialog.dataset.extra = "";
   document.body.append(dialog);
   Object.assign(field, { value: "", readOnly: false });
   dialog.showModal();

@@ -74,7 +74,7 @@ func (m *handlers) tell(v *web.Visit) func(context.Context, *web.Stream) error {
 		if err != nil {
 			return err
 		}
-		return s.Send("calendar", state)
+		return s.Send("state", state)
 	}
 }
 

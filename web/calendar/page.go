@@ -168,6 +168,6 @@ func (p *page) render(refused error) error {
 	return p.handlers.Shell.Render(p.Writer, p.Request.Request, p.Visit, web.View{
 		Title: p.Heading(), Page: p.handlers.template, Data: p, Status: status, App: true, Refusal: refused,
 		Styles:  []string{"colors.css", "calendar.css", "calendar-grid.css"},
-		Modules: []string{"calendar.js", "calendar-editor.js"},
+		Modules: []string{"calendar.js", "calendar-drag.js", "calendar-editor.js"},
 	})
 }

@@ -2,7 +2,6 @@ package mail
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"path"
@@ -93,18 +92,6 @@ func (c *conversation) ReplyTo() string {
 // Collapsed reports whether any message is not shown in full.
 func (c *conversation) Collapsed() bool {
 	return slices.ContainsFunc(c.Messages, func(m messageView) bool { return !m.Open })
-}
-
-// Version returns a text that differs when a background refresh should replace the conversation.
-func (c *conversation) Version() string {
-	version := fmt.Sprint(c.Selection, c.Flagged, c.Labels, c.Waiting.ID)
-	for _, d := range c.Drafts {
-		version += " " + d.Path
-	}
-	if c.Team != nil {
-		version += fmt.Sprint(" ", c.Team.Assignee.ID, len(c.Team.Notes))
-	}
-	return version
 }
 
 // showConversation shows the thread of a message beside a list.

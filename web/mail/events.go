@@ -11,12 +11,6 @@ import (
 // maxArrivals is how many new messages are announced at a time.
 const maxArrivals = 5
 
-// countEvent has the numbers of the side bar.
-type countEvent struct {
-	Counts map[int64]uint32 `json:"boxes"` // by mailbox
-	State  string           `json:"state"` // see folderList.State
-}
-
 // arrivalEvent announces a new message in the inbox.
 type arrivalEvent struct {
 	From    string `json:"from"`
@@ -43,11 +37,7 @@ func (m *backend) eventSender(v *web.Visit) func(context.Context, *web.Stream) e
 			nextUID = inbox.UIDNext
 		}
 		state = folders.State()
-		event := countEvent{Counts: map[int64]uint32{}, State: state}
-		for _, f := range folders {
-			event.Counts[f.ID] = f.Count()
-		}
-		if err := s.Send("count", event); err != nil {
+		if err := s.Send("state", state); err != nil {
 			return err
 		}
 		arrived := service.Selection{Mailbox: inbox.ID}

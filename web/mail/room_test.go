@@ -690,11 +690,11 @@ func TestNews(t *testing.T) {
 		return strings.Join(text, " ")
 	}
 	id := idText(h.boxes["INBOX"].ID)
-	if got := event(); !strings.HasPrefix(got, "event: count") || !strings.Contains(got, `"`+id+`":1`) || !strings.Contains(got, `"state":"`+state[1]+`"`) {
+	if got := event(); got != `event: state data: "`+state[1]+`"` {
 		t.Errorf("at first %s", got)
 	}
 	h.put("INBOX", note1("new", "2", ""))
-	if got := event(); !strings.Contains(got, `"`+id+`":2`) || strings.Contains(got, `"state":"`+state[1]+`"`) {
+	if got := event(); !strings.HasPrefix(got, "event: state") || strings.Contains(got, state[1]) {
 		t.Errorf("then %s", got)
 	}
 	if got := event(); !strings.HasPrefix(got, "event: mail") || !strings.Contains(got, `"from":"Bob","subject":"new","path":"/mail/b/`+id+`/2"`) {

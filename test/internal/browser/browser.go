@@ -29,6 +29,8 @@ type Browser struct {
 	Ctx  context.Context // as long as may be waited for one page
 	Stop context.CancelFunc
 	URL  string // of the node
+
+	dialogs *dialogs
 }
 
 // headlessShell is Debian's Chromium without the user interface, which takes half the processor
@@ -51,9 +53,21 @@ func New(t *testing.T, n *harness.Node, extra ...chromedp.ExecAllocatorOption) *
 	options = append(options, chromedp.ExecPath(need.Program(t, program)))
 	allocator, cancel := chromedp.NewExecAllocator(t.Context(), append(options, extra...)...)
 	t.Cleanup(cancel)
-	ctx, cancel := chromedp.NewContext(allocator)
+	return openTab(t, allocator, "https://"+n.At("https"))
+}
+
+// NewTab opens another tab of the browser, which has the same login.
+func (b *Browser) NewTab() *Browser {
+	b.T.Helper()
+	return openTab(b.T, b.Tab, b.URL)
+}
+
+func openTab(t *testing.T, parent context.Context, url string) *Browser {
+	t.Helper()
+	b := &Browser{T: t, Stop: func() {}, URL: url, dialogs: &dialogs{}}
+	ctx, cancel := chromedp.NewContext(parent, chromedp.WithListener(func(event any) { b.answer(event) }))
 	t.Cleanup(cancel)
-	b := &Browser{T: t, Tab: ctx, Ctx: ctx, Stop: func() {}, URL: "https://" + n.At("https")}
+	b.Tab, b.Ctx = ctx, ctx
 	b.Do("start", chromedp.Navigate("about:blank")) // the browser lives as long as this context
 	t.Cleanup(func() { b.Stop() })
 	return b

@@ -19,6 +19,10 @@ func Click(selector string) chromedp.Action[chromedp.Void] {
 			return chromedp.Void{}, err
 		}
 
+		if err := awaitTrue(ctx, tab, `!document.querySelector("[data-arrived] button")`); err != nil {
+			return chromedp.Void{}, err // a row that has just moved takes no click
+		}
+
 		return chromedp.Click(selector)(ctx, tab) // looks again: a script may have replaced the element
 	}
 }
@@ -38,14 +42,18 @@ func (b *Browser) read(selector string) (string, error) {
 
 // awaitLoad waits for the page's load event. That does not include what scripts fetch or import later.
 func awaitLoad(ctx context.Context, tab *chromedp.Target, _ []*chromedp.Node) error {
+	return awaitTrue(ctx, tab, `document.readyState === "complete"`)
+}
+
+func awaitTrue(ctx context.Context, tab *chromedp.Target, expression string) error {
 	for begun := time.Now(); ; time.Sleep(harness.Backoff(begun)) {
-		state, err := chromedp.Evaluate[string]("document.readyState")(ctx, tab)
-		if state == "complete" {
+		is, err := chromedp.Evaluate[bool](expression)(ctx, tab)
+		if is {
 			return nil
 		}
 
 		if ctx.Err() != nil || time.Since(begun) > harness.Patience {
-			return cmp.Or(err, fmt.Errorf("the page has not loaded: its state is %q", state))
+			return cmp.Or(err, fmt.Errorf("%s stays false", expression))
 		}
 	}
 }

@@ -1,6 +1,6 @@
 // Moving, stretching and drawing events, by pointer and by keyboard. Times are minutes of the wall
 // clock since 1970. The page shows a preview; the server makes the change.
-import { say, visit } from "asset:app.js";
+import { isTyped, say, visit } from "asset:app.js";
 
 const DAY = 1440, STEP = 15, HOLD = 350; // milliseconds until a finger drags instead of scrolling
 const main = document.querySelector("main");
@@ -13,8 +13,7 @@ const snap = (time, step, round = Math.round) => round(time / step) * step;
 let drag; // { entry, timed, start, end, by, stretch, active }; without an entry, one is drawn
 let saving = false, swallowClick = false;
 
-/** dragging reports whether the view must be left alone. */
-export const dragging = () => !!drag || saving;
+const dragging = () => !!drag || saving;
 
 function grab(entry) {
   const { start, end } = entry.dataset, timed = entry.matches(".box");
@@ -28,6 +27,7 @@ function stretchBy(minutes) {
 }
 
 function clear() {
+  delete main.dataset.dragged;
   for (const ghost of all(".ghost")) ghost.remove();
   for (const marked of all(".target, .lifted")) marked.classList.remove("target", "lifted");
 }
@@ -40,6 +40,7 @@ function cancel() {
 function preview() {
   clear();
   drag.active = true;
+  main.dataset.dragged = "";
   drag.entry?.classList.add("lifted");
   const start = drag.start + drag.by, end = drag.end + drag.by + drag.stretch;
   for (const cell of all(drag.timed ? ".column" : ".ground")) {
@@ -104,7 +105,7 @@ main.addEventListener("pointerdown", (e) => {
   swallowClick = false;
   const entry = e.target.closest(".entry[data-etag]");
   if (e.button || dragging() || !(entry || e.target.dataset.day)) return;
-  if (main.querySelector("[data-edited]")) return; // what is typed would be lost
+  if ([...document.forms].some(isTyped)) return; // what is typed would be lost
   const mine = (drag = entry ? grab(entry) : draw(e));
   Object.assign(drag, { down: e, origin: timeAt(e, drag.timed), grip: e.target.matches(".grip") });
   if (e.pointerType === "touch") setTimeout(() => drag === mine && preview(), HOLD);

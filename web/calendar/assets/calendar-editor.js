@@ -41,8 +41,8 @@ async function showSchedules(form, signal) {
 let asking;
 document.addEventListener("input", ({ target: field }) => {
   const { form, name } = field;
-  if (!form?.dataset.leave) return;
-  form.dataset.edited = "";
+  if (!form?.matches("#editor")) return;
+  form.dataset.typed = "";
   if (field.closest(".times")) $('#view [href="#subject"]')?.remove(); // the draft is elsewhere now
   if (name.startsWith("start-")) keepLength(form.elements);
   if (field.closest(".repeat") && form.scope?.value === "one") form.scope.value = "following";
@@ -52,9 +52,3 @@ document.addEventListener("input", ({ target: field }) => {
   setTimeout(() => Promise.allSettled(
     [showSchedules(form, signal), name === "guests" && complete(field, signal)]), 250);
 });
-
-document.addEventListener("click", (e) => {
-  const edited = $("[data-edited]");
-  const leaves = e.target.closest('a[href^="/"]:not([target]), .shown button');
-  if (edited && leaves && !confirm(edited.dataset.leave)) e.preventDefault();
-}, true);

@@ -1,44 +1,24 @@
-// The calendar's keys, and keeping the view up to date.
-import { visit } from "asset:app.js";
-import { dragging } from "asset:calendar-drag.js";
-
+// The calendar's keys, and its scroll position.
 const $ = (selector) => document.querySelector(selector);
 const main = $("main");
 
 let view, opened; // the kind of view that is shown; the entry whose panel is
-function shown() {
+function shown(quiet) {
   const now = $("#view");
   if (!now.checkVisibility()) view = null; // a phone shows the panel alone
   else if (now.dataset.key !== view) {
     view = now.dataset.key;
     now.scrollTop = ($(".hours")?.offsetHeight ?? 0) * 6.75 / 24;
   }
+  if (quiet) return;
   $(".entry[aria-current]")?.scrollIntoView({ block: "nearest" });
   if (opened && !$(".panel")) {
     $(`[data-focus="${opened}"]`)?.focus();
     opened = null;
   }
-  if ($("#editor")) $("#quick").value = "";
 }
 shown();
-document.addEventListener("tv:shown", shown);
-
-const undisturbed = () =>
-  !document.hidden && !dragging() && !$(".panel, :popover-open, main input:focus, main [open]");
-let news; // a state that the page may lack
-async function refresh() {
-  if (!news || !undisturbed()) return;
-  const told = news;
-  const current = told === main.dataset.state ||
-    await visit(location.href, { keep: true, quiet: undisturbed });
-  if (current && news === told) news = null;
-}
-document.addEventListener("tv:calendar", (e) => {
-  news = e.detail;
-  refresh();
-});
-setInterval(refresh, 3000);
-setInterval(() => (news = "unknown"), 60_000); // for the present time, and others' calendars
+document.addEventListener("tv:shown", (e) => shown(e.detail.quiet));
 
 main.addEventListener("click", (e) => {
   if (!e.defaultPrevented) opened = e.target.closest("[data-focus]")?.dataset.focus ?? opened;

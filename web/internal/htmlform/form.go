@@ -150,5 +150,13 @@ func (f *Form) Warn(message string) {
 	f.Unfold()
 }
 
+// MarkTyped tells the page's script that the form has input which is not stored, if it has any.
+func (f *Form) MarkTyped(posted url.Values) {
+	hasText := func(field *Field) bool {
+		return field.typed() && !field.private() && strings.Join(field.in(posted), "") != ""
+	}
+	f.tag.toggle("data-typed", f.Edits() || slices.ContainsFunc(f.fields, hasText))
+}
+
 // Unfold opens the details in which the form lies.
 func (f *Form) Unfold() { unfold(f.details) }

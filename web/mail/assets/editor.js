@@ -85,7 +85,6 @@ export function edit(host) {
   splitQuotesOnEnter(paper);
   paper.addEventListener("input", (e) => e.isTrusted && embedPictures(paper, tools.dataset.picture));
   paper.addEventListener("beforeinput", (e) => e.inputType === "insertText" && leaveLink());
-  tools.hidden = false;
   run("defaultParagraphSeparator", "div");
   run("styleWithCSS", false);
   if (focused) {

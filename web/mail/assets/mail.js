@@ -26,31 +26,11 @@ customElements.define("mail-editor", class extends HTMLElement {
   }
 });
 
-// News: numbers at once; the list when nothing in it is chosen and nobody writes.
-addEventListener("tv:count", (e) => {
-  for (const [id, n] of Object.entries(e.detail.boxes)) {
-    const place = $(`[data-count="${id}"]`);
-    if (!place) continue;
-    place.textContent = n || "";
-    if (n) place.append(Object.assign(document.createElement("span"), { className: "sight", textContent: " " + text("Unread") }));
-  }
-  const unread = e.detail.boxes[$("[data-box]").dataset.box];
-  document.title = (unread ? `(${unread}) ` : "") + document.title.replace(/^\(\d+\) /, "");
-  if (e.detail.state !== main.dataset.state && $("#mails, .list .empty")) refresh();
+// A load shows read messages folded, so a refresh names those that are being read.
+document.addEventListener("tv:refresh", ({ detail: { searchParams } }) => {
+  const open = $$(".letter").map((letter) => letter.dataset.id), named = searchParams.getAll("show");
+  for (const name of open.length > 1 ? open : []) if (!named.includes(name)) searchParams.append("show", name);
 });
-let soon;
-const idle = () =>
-  !$("#write, .mail:is(:active, [data-swipe]), #note:is(:focus, :not(:placeholder-shown))") &&
-  !$('.mails [name="sel"]:checked') && !$("details.menu[open], dialog[open], :popover-open");
-export function refresh() {
-  clearTimeout(soon);
-  // Without its id, a message that was moved elsewhere stays on the page, and so does the list.
-  const here = () => location.href.replace(/([?&])m=\d+/, "$1");
-  soon = setTimeout(() => {
-    if (idle() && !$(".loading")) visit(here(), { keep: true, quiet: idle });
-    else if (!$("#write")) refresh();
-  }, 400);
-}
 addEventListener("tv:mail", ({ detail }) => {
   if (document.visibilityState === "visible" && document.hasFocus()) return say(text("Mail").replace("%s", detail.from) + " " + detail.subject);
   if (globalThis.Notification?.permission !== "granted" || localStorage.getItem("trivet-notify") !== "on") return;

@@ -9,6 +9,8 @@ let checked = new Set();
 let listKey = $(".list").dataset.key;
 /** The row from which Shift extends the selection. */
 let anchor = "";
+/** The end and the length of the list when all of it was selected. Later mail is not. */
+let whole = { horizon: "", count: "" };
 
 /** @param {HTMLElement} row @returns {HTMLInputElement} */
 export const boxOf = (row) => $('[name="sel"]', row);
@@ -31,7 +33,9 @@ function restore() {
   for (const box of boxes()) box.checked = checked.has(nameOf(box));
   const out = $(".chosen");
   if (!out) return;
-  const count = checked.has("every") ? out.dataset.every : $$(".mail :checked").length;
+  const horizon = $('[name="horizon"]');
+  if (horizon && checked.has("every")) horizon.value = whole.horizon;
+  const count = checked.has("every") ? whole.count : $$(".mail :checked").length;
   out.textContent = count ? out.dataset.text.replace("%s", count) : "";
 }
 
@@ -48,6 +52,9 @@ addEventListener("click", ({ target: box, shiftKey }) => {
   if (box.matches("[data-all]")) for (const row of rows()) boxOf(row).checked = box.checked;
   if (box.name === "sel" && shiftKey) extendTo(box);
   if (box.name !== "every" && !box.checked) for (const all of $$(wholeList)) all.checked = false;
+  if (box.name === "every") {
+    whole = { horizon: $('[name="horizon"]').value, count: $(".chosen").dataset.every };
+  }
   anchor = nameOf(box);
   checked = new Set($$(".mails :checked").map(nameOf));
   restore();

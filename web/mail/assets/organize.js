@@ -1,22 +1,25 @@
 // @ts-check
 // Actions on conversations, from buttons, keys, dragging and swiping. An action names the messages
 // that were on the page when it was started, shows its effect at once, and is sent in the background.
-import { busy, probe, problemOf, say } from "asset:app.js";
+import { busy, probe, problemOf, refresh, say } from "asset:app.js";
 import { anticipate, confirmed, idOf, outdated, rowOf } from "asset:changes.js";
-import { $, $$, refresh, text } from "asset:mail.js";
+import { $, $$, text } from "asset:mail.js";
 import { boxOf, select, selectedRows } from "asset:multiselect.js";
 import { close, currentRow, moveTo, planAdvance, position, reload } from "asset:navigation.js";
 
 /**
  * @typedef {{ids: string[], every?: string}} Target conversations, or all of the list `every`
  * @typedef {{text: string, undo: string[] | null}} Result
+ * @typedef {{result: Promise<Result>, id: string, reading: boolean}} Move
  */
 
 const moves = ["archive", "trash", "junk", "notjunk", "move", "snooze", "delete"];
-/** The latest moves. @type {{result: Promise<Result>, id: string, reading: boolean}[]} */
+/** The latest moves. @type {Move[]} */
 let undoable = [];
 /** The request whose result is to be announced. @type {Promise<Result> | undefined} */
 let latest;
+/** The notice that offers to undo the latest move. @type {HTMLElement | undefined} */
+let offer;
 
 /**
  * Returns what a control acts on: its row, the open conversation or the selected rows. Without a
@@ -85,15 +88,21 @@ async function post(body) {
   throw new Error(problemOf(page)?.textContent ?? answer.statusText);
 }
 
-/** Shows a request's result unless a later one follows. An error is always shown. @param {Promise<Result>} request */
-async function announce(request) {
+/**
+ * Shows a request's result unless a later one follows. An error and the latest move are always shown.
+ * @param {Promise<Result>} request
+ * @param {Move} [move]
+ */
+async function announce(request, move) {
   latest = request;
-  $(".toast")?.remove();
+  if (move) offer?.remove();
+  $(".toast:not(:has(button))")?.remove();
   try {
     const result = await request;
     const button = Object.assign(document.createElement("button"), { textContent: text("Undo") });
-    button.onclick = () => busy(null, undo());
-    if (latest === request) say(result.text, result.undo ? button : undefined, 10);
+    button.onclick = () => busy(null, undo(move));
+    if (move && result.undo && move === undoable.at(-1)) offer = say(result.text, button, 10);
+    else if (latest === request) say(result.text, undefined, 10);
   } catch (error) {
     latest = undefined;
     say(/** @type {Error} */ (error).message, undefined, 20);
@@ -123,17 +132,17 @@ export function act(fields, target) {
   // Opening marks a conversation as read, so that must come first.
   const earlier = [confirmed(every ? undefined : ids), verb === "unread" && position.loading];
   const result = Promise.all(earlier).then(() => post(body));
-  announce(result);
+  const move = moves.includes(verb) && { result, id: ids[0], reading: position.reading };
+  if (move) undoable = [...undoable.slice(-99), move];
+  announce(result, move || undefined);
   show(verb, ids, result);
   if (every) return reload();
 }
 
 /** @param {string} verb @param {string[]} ids @param {Promise<Result>} result */
 function show(verb, ids, result) {
-  const { id, reading } = position;
-  const isMove = moves.includes(verb);
-  const advance = isMove && planAdvance(ids);
-  undoable = isMove ? [...undoable.slice(-99), { result, id: ids[0], reading }] : [];
+  const { id } = position;
+  const advance = moves.includes(verb) && planAdvance(ids);
   anticipate(ids, effectOf(verb), result);
   if (!rowOf(id) && verb.endsWith("flag") && ids.includes(id)) showStar(id, verb === "flag");
   if (ids.some((one) => !rowOf(one) || boxOf(rowOf(one)).checked)) {
@@ -143,9 +152,10 @@ function show(verb, ids, result) {
   else if (verb === "unread" && ids.includes(id)) close();
 }
 
-/** Takes the latest move back, and returns to its conversation. */
-export async function undo() {
-  const last = undoable.pop();
+/** Takes a move back, and returns to its conversation. */
+export async function undo(last = undoable.at(-1)) {
+  undoable = undoable.filter((move) => move !== last);
+  offer?.remove();
   const names = (await last?.result.catch(() => {}))?.undo;
   if (!last || !names) return true;
   const body = new URLSearchParams([["do", "undo"], ...names.map((name) => ["undo", name])]);
@@ -165,10 +175,7 @@ export function press(button, target) {
 // This listener runs before that of app.js.
 document.addEventListener("submit", (e) => {
   const button = /** @type {HTMLButtonElement} */ (e.submitter);
-  if (!button?.closest("#mails, .reader .acts")) {
-    undoable = [];
-    return;
-  }
+  if (!button?.closest("#mails, .reader .acts")) return;
   e.preventDefault();
   button.closest("details")?.removeAttribute("open");
   $("#more-actions:popover-open")?.hidePopover();

@@ -15,7 +15,7 @@ export function swipes(act) {
     if (!row || !e.isPrimary || (!row.dataset.swipe && Math.abs(by) < slop)) return;
     const action = by > 0 !== row.matches(":dir(rtl)") ? "archive" : "trash";
     const button = document.querySelector(`.mails [value="${action}"]`);
-    Object.assign(row.dataset, { swipe: action, says: button?.getAttribute("aria-label") ?? "" });
+    Object.assign(row.dataset, { swipe: action, dragged: "", says: button?.getAttribute("aria-label") ?? "" });
     row.style.setProperty("--by", (button ? by : 0) + "px");
     row.classList.toggle("far", !!button && Math.abs(by) > width * share);
   });
@@ -24,6 +24,7 @@ export function swipes(act) {
     if (end === "pointerup" && row.matches(".far")) act(row.dataset.swipe, row);
     row.classList.remove("far");
     delete row.dataset.swipe;
+    delete row.dataset.dragged;
     row = null;
   });
 }

@@ -23,6 +23,8 @@ class Draft {
   timer = 0;
   /** Whether the form was sent without a clear answer so far. */
   sending = false;
+  /** The stored draft that the form named when it was sent. */
+  stored = "";
   closed = new AbortController();
 
   /** @param {HTMLFormElement} form */
@@ -109,9 +111,9 @@ class Draft {
     const [{ form }, fresh] = [this, $("#write", next)];
     for (const name of ["draft", "letter", "source"]) form[name].value = fresh[name].value;
     form.dataset.path = fresh.dataset.path;
-    if (form.isConnected) {
-      $(".reading").dataset.key = $(".reading", next).dataset.key;
-      if (location.pathname === "/mail/compose") history.replaceState(null, "", fresh.dataset.path);
+    form.dataset.key = fresh.dataset.key;
+    if (form.isConnected && location.pathname === "/mail/compose") {
+      history.replaceState(null, "", fresh.dataset.path);
     }
     if (!$(".files", form)?.isEqualNode($(".files", fresh))) {
       $(".files", form)?.remove();
@@ -176,6 +178,7 @@ class Draft {
     const done = await this.inTurn(async () => {
       await Promise.all($$("mail-people", form).map((/** @type {any} */ field) => field.settled));
       this.version++;
+      this.stored = form.draft.value;
       this.sending = /^(send|later)/.test(button.value);
       this.updateCopy();
       if ((await submit(form, button)) !== true) return false;
@@ -187,27 +190,23 @@ class Draft {
     if (done) return true;
     if (document.activeElement === document.body) focused.focus();
     if (this.dirty && (await this.offerLogin())) {
-      $(".toast")?.remove();
+      $(".toast:not(:has(button))")?.remove();
       $("a", this.login).focus();
     }
     if (this.dirty) this.saveIn(delays.retry);
     return false;
   }
 
-  /** Shows the server's objection at its field. @param {CustomEvent<Document>} refusal */
-  refused(refusal) {
-    const [{ form }, next] = [this, refusal.detail];
-    const [fresh, objection] = [$("#write", next), $("#objection", next)];
-    if (!form.isConnected || !objection) return;
-    refusal.preventDefault();
+  /** Goes on after a refusal, with which the server may have saved the draft. */
+  refused() {
+    const { form } = this;
+    const saved = form.draft.value !== this.stored;
+    if (saved) this.saved = this.version;
+    if (saved) history.replaceState(null, "", form.dataset.path);
     this.sending = form.inert = false;
-    if (fresh.draft.value === form.draft.value) this.renewCopy();
-    else {
-      this.setFiles([]);
-      this.adopt(next, this.version);
-    }
-    form.reminded.value = fresh.reminded.value;
-    showObjection(form, objection);
+    this.setFiles(saved ? [] : this.files);
+    this.renewCopy();
+    markObjection(form);
   }
 
   /** Saves the draft of a form that has left the page. What cannot be saved stays in the copy. */
@@ -234,17 +233,11 @@ function clearObjection(form) {
   $("[aria-invalid]", form)?.removeAttribute("aria-invalid");
 }
 
-/** @param {HTMLFormElement} form @param {HTMLElement} objection */
-function showObjection(form, objection) {
-  clearObjection(form);
-  for (const menu of $$(".menu[open]", form)) menu.open = false;
-  const field = form[objection.dataset.field ?? ""];
-  if (!field) {
-    $("header", form).after(objection);
-    return objection.scrollIntoView({ block: "center" });
-  }
-  if (field.type === "file") $("footer", form).prepend(objection);
-  else field.closest(".fields > *").after(objection);
+/** Leads to the field that the objection is about. @param {HTMLFormElement} form */
+function markObjection(form) {
+  const field = /** @type {HTMLElement} */ (form[$("#objection", form)?.dataset.field ?? ""]);
+  $("[aria-invalid]", form)?.removeAttribute("aria-invalid");
+  if (!field) return;
   field.ariaInvalid = "true";
   field.setAttribute("aria-describedby", "objection");
   field.focus();
@@ -254,7 +247,9 @@ function showObjection(form, objection) {
 function showDropped(form, files) {
   const textContent = `${form.dataset.dropped} ${files.map((file) => file.name).join(", ")}`;
   const notice = { id: "objection", className: "notice fail", role: "alert", textContent };
-  showObjection(form, Object.assign(document.createElement("p"), notice));
+  clearObjection(form);
+  $("header", form).after(Object.assign(document.createElement("p"), notice));
+  $("#objection", form).scrollIntoView({ block: "center" });
 }
 
 /** Attaches files that are chosen, dropped or pasted. @param {Draft} draft */
@@ -308,9 +303,11 @@ function watchPage(draft) {
   /** @param {string} type @param {(event: any) => void} listener */
   const on = (type, listener) =>
     addEventListener(type, listener, { capture: true, signal: draft.closed.signal });
-  on("tv:shown", () => draft.form.isConnected || draft.leave());
+  on("tv:shown", ({ detail }) => {
+    if (!draft.form.isConnected) draft.leave();
+    else if (detail.refused && detail.form === draft.form) draft.refused();
+  });
   on("click", (e) => saveBeforeReply(draft, e));
-  on("tv:refused", (e) => draft.refused(e));
   on("tv:online", () => draft.save());
   on("visibilitychange", () => document.hidden || draft.save());
   on("beforeunload", (e) => {

@@ -1,5 +1,5 @@
 // @ts-check
-// Adds keys and keeps the scroll position while rows are edited, and shows refused forms in place.
+// Adds keys and keeps the scroll position while rows are edited.
 import { say } from "asset:app.js";
 
 /** @param {string} selector */
@@ -21,16 +21,6 @@ function reveal() {
   if (field instanceof HTMLInputElement) field.select();
 }
 document.addEventListener("tv:shown", reveal);
-
-// The answer to a refused change is the console, with the reason at its place.
-document.addEventListener("tv:refused", (e) => {
-  const pane = /** @type {CustomEvent<Document>} */ (e).detail.querySelector(".console");
-  if (!pane) return;
-  e.preventDefault();
-  find(".console")?.replaceWith(pane);
-  (find(".console [autofocus], .preview a") ?? find("#sql"))?.focus();
-  reveal();
-});
 
 addEventListener("keydown", (e) => {
   if (!(e.target instanceof Element && e.target.closest(".editor"))) return;
