@@ -54,11 +54,12 @@ func (p publication) newSPF() string {
 	return purposeSPF + " " + strings.Join(p.lackingTerms(nil), " ") + " ~all"
 }
 
-// adviseSPF gives a present record the terms that the domain's servers need. It keeps all of its own.
+// adviseSPF gives a present record the terms that the domain's servers need. It keeps its own, unless
+// they let anybody send.
 func (p publication) adviseSPF(ctx context.Context, d Lookups) spfAdvice {
 	present := ""
 	if len(p.today.spf) > 0 {
-		present = p.today.spf[0]
+		present = closed(p.today.spf[0])
 	}
 
 	p.spf = spfAdvice{oldServer: p.oldServerTerms(ctx, d, present)}
@@ -77,6 +78,24 @@ func (p publication) adviseSPF(ctx context.Context, d Lookups) spfAdvice {
 		a.wait = reason("conflict")
 	}
 	return a
+}
+
+// closed returns a record without the terms that let anybody send: "v=spf1 a +all" becomes "v=spf1 a ~all".
+func closed(record string) string {
+	var terms []string
+	for term := range strings.FieldsSeq(record) {
+		switch bare := strings.ToLower(strings.TrimPrefix(term, "+")); {
+		case bare == "all":
+			terms = append(terms, "~all")
+		case !strings.HasSuffix(bare, "/0") || strings.ContainsAny(bare[:1], "-~?"):
+			terms = append(terms, term)
+		}
+	}
+
+	if slices.Equal(terms, strings.Fields(record)) {
+		return record // with its own spacing
+	}
+	return strings.Join(terms, " ")
 }
 
 // withTerms returns a record with more terms before its own.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -50,6 +51,10 @@ func (c *zoneCheck) only(
 	return found[0], health.OK, web.Verbatim(found[0])
 }
 
+// strangers are reserved addresses from which no domain sends, in both halves of IPv4 and in IPv6. A record that
+// passes one of them passes anybody, whether by +all, a huge network or an include.
+var strangers = []netip.Addr{netip.MustParseAddr("44.128.0.1"), netip.MustParseAddr("192.88.99.1"), netip.MustParseAddr("3fff:fff::1")}
+
 // checkSPF evaluates the SPF record as a receiver would, for every address that sends mail.
 func checkSPF(ctx context.Context, c *zoneCheck, group []Record) (health.Status, web.Phrase) {
 	domain := strings.TrimSuffix(group[0].Name, ".")
@@ -60,6 +65,11 @@ func checkSPF(ctx context.Context, c *zoneCheck, group []Record) (health.Status,
 	text, status, why := c.only(ctx, domain, "v=spf1", absent)
 	if status != health.OK {
 		return status, why
+	}
+
+	isAllowed := func(ip netip.Addr) bool { return c.spf(ctx, ip, domain, domain).Result == spf.Pass }
+	if slices.ContainsFunc(strangers, isAllowed) {
+		return health.Fail, health.Say("spf-open", text)
 	}
 
 	status, why = c.nodesMaySend(ctx, domain, text)
