@@ -1,6 +1,7 @@
 package web
 
 import (
+	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/pquerna/otp"
 	"github.com/pquerna/otp/hotp"
@@ -64,7 +66,12 @@ func (s *Shell) continueLogin(w http.ResponseWriter, r *http.Request, who auth.I
 		return nil
 	}
 
-	data, err := s.newLoginChallenge(r, who, have)
+	challenge, err := s.newLoginChallenge(r, who, have)
+	if err != nil {
+		return err
+	}
+
+	password, err := s.passwordDigest(r, who.Address)
 	if err != nil {
 		return err
 	}
@@ -72,7 +79,8 @@ func (s *Shell) continueLogin(w http.ResponseWriter, r *http.Request, who auth.I
 	secret := make([]byte, secretBytes)
 	rand.Read(secret) // never fails, see crypto/rand
 
-	pending := storage.Pending{Hash: sha256.Sum256(secret), Purpose: storage.PendingLogin, Account: who.AccountID, Data: data}
+	pending := storage.Pending{Hash: sha256.Sum256(secret), Purpose: storage.PendingLogin, Account: who.AccountID,
+		Data: slices.Concat(password, challenge)}
 	if err := s.store.PutPending(r.Context(), pending, secondLife); err != nil {
 		return err
 	}
@@ -81,6 +89,13 @@ func (s *Shell) continueLogin(w http.ResponseWriter, r *http.Request, who auth.I
 		MaxAge: int(secondLife.Seconds()), Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteStrictMode})
 	http.Redirect(w, r, secondURL(next), http.StatusSeeOther)
 	return nil
+}
+
+// passwordDigest identifies an account's present password. The data of a pending login begin with it.
+func (s *Shell) passwordDigest(r *http.Request, address string) ([]byte, error) {
+	have, err := s.store.Credentials(r.Context(), address)
+	digest := sha256.Sum256(slices.Concat(have.Verifier.StoredKey, []byte(have.ImportedHash)))
+	return digest[:], err
 }
 
 // secondPage holds the data of the page that asks for the second factor.
@@ -92,7 +107,8 @@ type secondPage struct {
 	Seconds int
 }
 
-// pendingLogin returns the browser's unfinished login. It fails with KindNotFound if there is none.
+// pendingLogin returns the browser's unfinished login, with its passkey challenge as the data. It fails with
+// KindNotFound if there is none, or if the password has been changed since it began.
 func (s *Shell) pendingLogin(r *http.Request) (p storage.Pending, who auth.Identity, err error) {
 	errExpired := &storage.Error{Op: "log in", Kind: storage.KindNotFound}
 	c, err := r.Cookie(secondCookieName(r))
@@ -109,10 +125,21 @@ func (s *Shell) pendingLogin(r *http.Request) (p storage.Pending, who auth.Ident
 	}
 
 	account, err := s.store.Account(r.Context(), p.Account)
-	if err == nil && account.Disabled {
-		err = errExpired
+	if err != nil {
+		return p, who, err
 	}
-	return p, auth.Identity{AccountID: account.ID, Address: account.Address, Admin: account.Admin}, err
+	password, err := s.passwordDigest(r, account.Address)
+	if err != nil {
+		return p, who, err
+	}
+
+	challenge, isCurrent := bytes.CutPrefix(p.Data, password)
+	if !isCurrent || account.Disabled {
+		return p, who, errExpired
+	}
+
+	p.Data = challenge
+	return p, auth.Identity{AccountID: account.ID, Address: account.Address, Admin: account.Admin}, nil
 }
 
 func (s *Shell) showSecond(w http.ResponseWriter, r *http.Request, v *Visit) error {
@@ -204,6 +231,10 @@ func (s *Shell) refuseSecond(w http.ResponseWriter, r *http.Request, v *Visit, p
 	case errors.Is(err, auth.ErrUnavailable):
 		status = http.StatusServiceUnavailable
 		page.Problem = "login.unavailable"
+	case errors.Is(err, auth.ErrCredentials) && strings.ContainsFunc(r.PostFormValue("code"), unicode.IsLetter):
+		page.Problem = "second.wrong-recovery"
+	case errors.Is(err, auth.ErrCredentials) && r.PostFormValue("passkey") != "":
+		page.Problem = "second.wrong-passkey"
 	case errors.Is(err, auth.ErrCredentials):
 		page.Problem = "second.wrong"
 	case storage.KindOf(err) == storage.KindExists:

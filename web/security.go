@@ -5,6 +5,7 @@ import (
 	"errors"
 	"html/template"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 
 	"trivet/auth"
 	"trivet/storage"
+	"trivet/storage/directory"
 )
 
 const (
@@ -62,6 +64,9 @@ func (s *Shell) showSecurity(w http.ResponseWriter, r *http.Request, v *Visit) e
 	switch done := r.URL.Query().Get("done"); done {
 	case "removed", "choice":
 		page.Done = "security." + done
+	}
+	if r.URL.Query().Has("expired") {
+		page.Problem = "security.expired"
 	}
 	return s.renderSecurity(w, r, v, page, http.StatusOK)
 }
@@ -168,7 +173,16 @@ func (s *Shell) newTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error 
 		return err
 	}
 
-	data, err := json.Marshal(pendingTOTP{factorName(r, v.T("security.app")), newKey()})
+	have, err := s.store.SecondFactor(r.Context(), v.Account.ID)
+	if err != nil {
+		return err
+	}
+	name, err := factorName(r, have, v.T("security.app"))
+	if err != nil {
+		return s.refuseSecurity(w, r, v, err)
+	}
+
+	data, err := json.Marshal(pendingTOTP{name, newKey()})
 	if err != nil {
 		return err
 	}
@@ -184,11 +198,30 @@ func (s *Shell) newTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error 
 
 func newKey() []byte { return auth.NewSecret()[:totpKeyLength] }
 
-func factorName(r *http.Request, otherwise string) string {
-	if name := strings.TrimSpace(r.PostFormValue("name")); name != "" {
-		return name
+// factorName returns the name for a new factor: the typed one, or else a free one like proposal. It fails as
+// storing the factor would, so that the user learns that before the enrolment.
+func factorName(r *http.Request, have storage.SecondFactor, proposal string) (string, error) {
+	switch name := strings.TrimSpace(r.PostFormValue("name")); {
+	case len(have.Factors) >= directory.MaxFactors:
+		return "", &storage.Error{Kind: storage.KindTooLarge}
+	case name == "":
+		return freeName(have, proposal), nil
+	case len(name) > directory.MaxFactorName || printable(name) != name:
+		return "", &storage.Error{Kind: storage.KindInvalid}
+	case freeName(have, name) != name:
+		return "", &storage.Error{Kind: storage.KindExists}
+	default:
+		return name, nil
 	}
-	return otherwise
+}
+
+// freeName returns wanted, with a number if another factor has that name.
+func freeName(have storage.SecondFactor, wanted string) string {
+	name := wanted
+	for n := 2; slices.ContainsFunc(have.Factors, func(f storage.Factor) bool { return f.Name == name }); n++ {
+		name = wanted + " " + strconv.Itoa(n)
+	}
+	return name
 }
 
 // enrolment decodes the session's unfinished enrolment of a second factor.
@@ -230,7 +263,11 @@ func (s *Shell) redirectIfExpired(w http.ResponseWriter, r *http.Request, err er
 	if storage.KindOf(err) != storage.KindNotFound {
 		return err
 	}
-	http.Redirect(w, r, "/account/security", http.StatusSeeOther)
+	target := "/account/security"
+	if r.Method == http.MethodPost {
+		target += "?expired"
+	}
+	http.Redirect(w, r, target, http.StatusSeeOther)
 	return nil
 }
 
@@ -307,6 +344,7 @@ func (s *Shell) addFactor(w http.ResponseWriter, r *http.Request, v *Visit, f st
 		return err
 	}
 
+	f.Name = freeName(have, f.Name) // another browser may have taken it meanwhile
 	first := len(have.Factors) == 0
 	codes, hashes := newCodes()
 	if !first {
@@ -367,6 +405,11 @@ func (s *Shell) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 		return errors.Join(err, s.renderSecurity(w, r, v, securityPage{Problem: "security.elsewhere"}, http.StatusBadRequest))
 	}
 
+	name, err := factorName(r, have, v.T("security.passkey"))
+	if err != nil {
+		return s.refuseSecurity(w, r, v, err)
+	}
+
 	u, err := newPasskeyUser(v.Account.ID, v.Account.Address, have)
 	if err != nil {
 		return err
@@ -377,7 +420,7 @@ func (s *Shell) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 		return err
 	}
 
-	data, err := marshalChallenge(factorName(r, v.T("security.passkey")), question.Response, *session)
+	data, err := marshalChallenge(name, question.Response, *session)
 	if err != nil {
 		return err
 	}
