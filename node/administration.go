@@ -72,7 +72,7 @@ func (a administration) Operate(
 	defer cancel()
 
 	result, err := do(journal.WithActor(ctx, by.Address), body)
-	a.node.journal.NoteChange(by.Address, name, control.SubjectOf(body), err)
+	a.node.journal.NoteChange(by.Address, control.AuditName(name, body), control.SubjectOf(body), err)
 	if err != nil {
 		return err
 	}

@@ -94,7 +94,7 @@ func Handler(
 		if err == nil {
 			ctx = paging.With(ctx, paging.Parse(r.URL.Query(), ""))
 			result, err = do(route.Collect(ctx, &answer.Reach), body) // ctx ends when the client disconnects
-			done(name, SubjectOf(body), err)
+			done(AuditName(name, body), SubjectOf(body), err)
 		}
 		answer.write(w, result, err)
 	})
