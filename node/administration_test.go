@@ -86,6 +86,7 @@ var onlyCommands = map[string]string{
 	"switch.check":   "its file comes from a script on the old server; the preview shows one address",
 	"database.erase": "a dropped database goes after a week; the urgent case is a full disk, and a shell",
 
+	"policy.set":    "policy.save",
 	"policy.remove": "an empty value in the text of the settings",
 
 	"mask.add":         "the page of masked addresses, in each user's settings",

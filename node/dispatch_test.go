@@ -41,7 +41,7 @@ var withoutCase = map[string]string{
 		backup.drill backup.note backup.order backup.report backup.tokens calendar.pull calendar.refresh
 		certificate.obtain database.convert database.retry erasure.scrub fetch.run move.begin schedule.run spam.digest
 		spam.learn spam.teach sso.confirm sso.relink sso.sync tier.claim tier.repair webhook.test`,
-	"it adds or removes the one object that its request names": `account.add assistant.remove certificate.remove
+	"it adds or removes the one object that its request names": `account.add account.shared.add assistant.remove certificate.remove
 		cluster.invite dkim.remove dkim.rotate domain.add factor.remove fetch.add fetch.remove mask.add oauth.device.revoke
 		password.add password.remove secondary.add secondary.remove session.end spam.correction.remove spam.forget
 		spam.reputation.forget sso.remove sso.unlink`,
@@ -55,7 +55,7 @@ var withoutCase = map[string]string{
 	"it has the code of the operation for calendars or accounts": `contact.add contact.pull contact.remove contact.revert
 		contact.set contact.share domain.remove domain.rename domain.restore`,
 	"it needs a DNS provider": `cluster.failover.dns domain.provider.remove domain.provider.set domain.publish`,
-	"it is repeated like the cases, but needs an outside service or a generated ID": `account.entry.remove
+	"it is repeated like the cases, but needs an outside service, a generated ID or a list": `account.entry.remove policy.save
 		fetch.client.remove fetch.client.set fetch.set mask.remove mask.set sso.ldap sso.oidc sso.rotate`,
 }
 

@@ -72,6 +72,9 @@ func (s *Shell) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit)
 
 func (s *Shell) removeAppPassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	name := r.PostFormValue("name")
+	if sure, err := s.Confirm(w, r, v, v.T("app.remove-sure", name), "/account"); !sure {
+		return err
+	}
 	if err := s.store.RemoveAppPassword(r.Context(), v.Account.Address, name); err != nil {
 		return err
 	}

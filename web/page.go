@@ -26,7 +26,7 @@ const layoutName = "layout.html"
 
 // pages holds the shell's own templates.
 type pages struct {
-	login, account, manual, problem, opening, second, security, enrol, shown *template.Template
+	login, account, manual, problem, opening, question, second, security, enrol, shown *template.Template
 }
 
 func (s *Shell) ownPages() pages {
@@ -34,7 +34,8 @@ func (s *Shell) ownPages() pages {
 		return s.LazyPage(ownTemplates, "templates/"+name+".html")
 	}
 	return pages{login: own("login"), account: own("account"), manual: own("manual"), problem: own("problem"),
-		opening: own("opening"), second: own("second"), security: own("security"), enrol: own("enrol"), shown: own("shown")}
+		opening: own("opening"), question: own("question"), second: own("second"), security: own("security"),
+		enrol: own("enrol"), shown: own("shown")}
 }
 
 // View describes a page to render.

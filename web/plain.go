@@ -20,8 +20,8 @@ var (
 	// quotedValue matches a user's own text, which may look like a flag.
 	quotedValue = regexp.MustCompile(`"[^"]*"`)
 	clauseStart = regexp.MustCompile(`\p{Zs}?[;؛] |\. |\n`)
-	// shellTail matches the words that lead from a step to its command, as in "raise it with".
-	shellTail = regexp.MustCompile(`(?: with|, (?:or|and|see|as after)\b.*|: (?:give|run|see))\s*$`)
+	// shellTail matches the words that lead from a statement to a command, as in "wait, or use".
+	shellTail = regexp.MustCompile(`(?:, (?:or|and|see|as after)\b.*|: (?:give|run|see))\s*$`)
 	// flagLabel matches the flag in "--email: invalid address".
 	flagLabel = regexp.MustCompile(`^--[a-z-]+: `)
 
@@ -70,6 +70,9 @@ func plainClause(clause, masked string) string {
 	at := shellWord.FindStringIndex(masked)
 	if at == nil {
 		return clause
+	}
+	if step, found := strings.CutSuffix(strings.TrimRight(clause[:at[0]], " "), " with"); found {
+		return step
 	}
 	if tail := shellTail.FindStringIndex(masked[:at[0]]); tail != nil {
 		return clause[:tail[0]]

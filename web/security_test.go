@@ -103,7 +103,7 @@ func (f *fakeStore) UseFactor(_ context.Context, u storage.FactorUse) error {
 }
 
 func (f *fakeStore) Credentials(context.Context, string) (storage.Credentials, error) {
-	return storage.Credentials{Verifier: storage.Verifier{Salt: []byte("0123456789abcdef"), Iterations: auth.Iterations}, AppPasswords: f.factors.programs}, nil
+	return storage.Credentials{Verifier: storage.Verifier{Salt: []byte("0123456789abcdef"), Iterations: auth.Iterations, StoredKey: f.password.StoredKey}, AppPasswords: f.factors.programs}, nil
 }
 
 func (f *fakeStore) AddAppPassword(_ context.Context, _, name, scope string, v storage.Verifier) error {
@@ -181,6 +181,57 @@ func (ts *testShell) code(key string) string {
 		ts.t.Fatal(err)
 	}
 	return code
+}
+
+func TestPasswordChangeEndsAWaitingLogin(t *testing.T) {
+	ts := newTestShell(t)
+	ts.logIn("ann@example.org")
+	_, codes := ts.addTOTP()
+
+	ts.cookie = nil
+	ts.submit("/login", url.Values{"address": {"ann@example.org"}, "password": {"right"}})
+	ts.store.password.StoredKey = []byte("another")
+
+	if _, where, _ := ts.submit("/login/second", url.Values{"code": {codes[0]}}); ts.cookie != nil || !strings.HasPrefix(where, "/login") {
+		t.Errorf("got the session %v and the page %q, want none and the login", ts.cookie, where)
+	}
+}
+
+func TestUsedRecoveryCodeIsNotBlamedOnTheClock(t *testing.T) {
+	ts := newTestShell(t)
+	ts.logIn("ann@example.org")
+	_, codes := ts.addTOTP()
+
+	var page string
+	for range 2 {
+		ts.cookie, ts.login = nil, nil
+		ts.submit("/login", url.Values{"address": {"ann@example.org"}, "password": {"right"}})
+		_, _, page = ts.submit("/login/second", url.Values{"code": {codes[0]}})
+	}
+	if !strings.Contains(page, "works only once") || strings.Contains(page, "clock") || strings.Contains(page, codes[0]) {
+		t.Errorf("want the reason, and neither the clock nor the code, in:\n%s", page)
+	}
+}
+
+func TestFurtherAuthenticatorGetsAFreeName(t *testing.T) {
+	ts := newTestShell(t)
+	ts.logIn("ann@example.org")
+	for range 2 {
+		ts.submit("/account/security/totp/new", url.Values{"current": {"right"}})
+		_, page := ts.do("GET", "/account/security/totp", nil)
+		key := strings.ReplaceAll(secretOnPage.FindStringSubmatch(page)[1], " ", "")
+		ts.submit("/account/security/totp", url.Values{"code": {ts.code(key)}})
+	}
+
+	have := ts.store.factors.have.Factors
+	if len(have) != 2 || have[1].Name != have[0].Name+" 2" {
+		t.Fatalf("got %+v, want two factors, the second with a number", have)
+	}
+
+	status, _, page := ts.submit("/account/security/totp/new", url.Values{"name": {have[1].Name}, "current": {"right"}})
+	if status != http.StatusBadRequest || !strings.Contains(page, `value="`+have[1].Name+`"`) {
+		t.Errorf("a name that is taken: %d, want a refusal before the scan that keeps it:\n%s", status, page)
+	}
 }
 
 func TestSecondFactorLogin(t *testing.T) {
@@ -279,7 +330,7 @@ func TestSecurityPages(t *testing.T) {
 		}
 	}
 
-	if status, where, _ := ts.submit("/account/security/totp", url.Values{"code": {"1"}}); status != http.StatusSeeOther || where != "/account/security" {
+	if status, where, _ := ts.submit("/account/security/totp", url.Values{"code": {"1"}}); status != http.StatusSeeOther || where != "/account/security?expired" {
 		t.Errorf("a code before there is a key: %d %s", status, where)
 	}
 
@@ -376,7 +427,10 @@ func TestAppPasswordsOfAnAccount(t *testing.T) {
 		t.Errorf("the picture: %d, want 200 and a PNG", r.StatusCode)
 	}
 
-	if status, where, _ := ts.submit("/account/app-passwords/remove", url.Values{"name": {"phone"}}); status != http.StatusSeeOther || where != "/account?done=app" || len(ts.store.factors.programs) != 0 {
+	if _, _, page := ts.submit("/account/app-passwords/remove", url.Values{"name": {"phone"}}); !strings.Contains(page, "data-question") || len(ts.store.factors.programs) == 0 {
+		t.Errorf("want a question, and the app password still there:\n%s", page)
+	}
+	if status, where, _ := ts.submit("/account/app-passwords/remove", url.Values{"name": {"phone"}, "sure": {"1"}}); status != http.StatusSeeOther || where != "/account?done=app" || len(ts.store.factors.programs) != 0 {
 		t.Errorf("remove: %d %s, want 303 to /account?done=app and no app password left", status, where)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"trivet/internal/feature"
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -59,7 +60,7 @@ func (s *Service) Lock(ctx context.Context, in control.Named) (Locked, error) {
 	defer cancel()
 	account, err := s.Store.AccountByAddress(ctx, in.Name)
 	if err == nil {
-		err = s.Store.SetDisabled(ctx, account.Address, true)
+		err = accountpart.Disable(ctx, s.Replica, account.Address)
 	}
 	if err != nil {
 		return Locked{}, err

@@ -28,6 +28,9 @@ type RestoredAccount struct {
 func (p *Part) RestoreAccount(ctx context.Context) (result RestoredAccount, err error) {
 	result.Imported = migrate.Imported{Mailboxes: []migrate.Count{}, Skipped: []string{}, Notes: []string{}}
 	err = p.withState(ctx, func(ctx context.Context, e *excerpt) error {
+		if err := p.reviveAccount(ctx, e.people); err != nil {
+			return err
+		}
 		old, now, err := e.people.pair(ctx, p.Account, p.To)
 		if err != nil {
 			return err

@@ -67,7 +67,7 @@ func (p jobProgress) End()                     { p.reach(0, 0) }
 // restorePart validates a request before the job starts, so that the caller sees the error.
 func (s *Scheduler) restorePart(ctx context.Context, in restoreRequest) (part Part, err error) {
 	part = Part{Account: in.Address, Into: in.Into, Database: in.Name, Site: in.Site, To: in.To,
-		Missing: in.Missing, Folder: in.Folder, Calendar: in.Calendar, AddressBook: in.AddressBook}
+		Missing: in.Missing, Folder: in.Folder, Calendar: in.Calendar, AddressBook: in.AddressBook, revives: true}
 	if in.Name != "" {
 		part.Into, part.As = "", cmp.Or(in.Into, in.Name)
 	}
@@ -76,10 +76,10 @@ func (s *Scheduler) restorePart(ctx context.Context, in restoreRequest) (part Pa
 		return part, control.Invalid("restore", "%w", err)
 	case in.Address+in.Name+in.Site == "":
 		return part, control.Invalid("restore", "specify an account, a database or a site")
-	case in.Site != "":
+	case in.Site != "", in.Address != "" && in.To == "":
 		return part, nil
 	case in.Address != "":
-		address, err := s.Store.People.CurrentName(ctx, cmp.Or(in.To, in.Address))
+		address, err := s.Store.People.CurrentName(ctx, in.To)
 		if err == nil {
 			_, err = s.Store.AccountByAddress(ctx, address)
 		}
@@ -143,5 +143,8 @@ func (p *Part) restore(ctx context.Context) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return result, transfer.Incomplete(result.Imported)
+	return struct {
+		RestoredAccount
+		Revived string `json:"revived"`
+	}{result, p.revived}, transfer.Incomplete(result.Imported)
 }

@@ -42,6 +42,8 @@ type Part struct {
 	Notes []string
 
 	requester storage.Account // who asked in the console, if anybody
+	revives   bool            // Account is brought back if it was removed
+	revived   string          // how that was done, if it was
 }
 
 // Check returns an error if the fields contradict each other.

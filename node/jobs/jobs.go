@@ -114,15 +114,22 @@ func (r *Runner) Operations() map[string]control.Operation {
 		"errand.show": control.Op(func(_ context.Context, in control.Named) (Job, error) {
 			return r.Last(in.Name), nil
 		}),
-		"errand.stop": control.Op(func(context.Context, control.Nothing) (control.Nothing, error) {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			if r.stop != nil {
-				r.stop(errStopped)
-			}
-			return control.Nothing{}, nil
-		}),
+		"errand.stop": control.Op(r.stopJob),
 	}
+}
+
+// stopJob stops the running job. If shown has the time at which a job began, it stops no other.
+func (r *Runner) stopJob(_ context.Context, shown Job) (none control.Nothing, _ error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	for _, job := range r.last {
+		if job.Ended.IsZero() && (shown.Began.IsZero() || shown.Began.Equal(job.Began)) {
+			r.stop(errStopped)
+			return none, nil
+		}
+	}
+	return none, web.Refusal(storage.KindNotFound, "admin.errand-ended")
 }
 
 // Feature declares the jobs that administrators start.

@@ -51,6 +51,9 @@ func TestJobs(t *testing.T) {
 	if err := e.Begin("restore", "", time.Now, long); storage.KindOf(err) != storage.KindLimited {
 		t.Errorf("two at a time: %v", err)
 	}
+	if _, err := e.stopJob(ctx, Job{Began: time.Unix(1, 0)}); storage.KindOf(err) != storage.KindNotFound {
+		t.Errorf("stopping an earlier job: %v, want that it has ended", err)
+	}
 	if _, err := e.Operations()["errand.stop"](ctx, []byte("{}")); err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,13 @@ func (d *Directory) showAccount(ctx context.Context, in accountpart.ViewRequest)
 }
 
 func (d *Directory) setDisabled(ctx context.Context, in DisableChange) (storage.Account, error) {
-	if err := d.Store.SetDisabled(ctx, in.Address, in.Disabled); err != nil {
+	var err error
+	if in.Disabled {
+		err = accountpart.Disable(ctx, d.Replica, in.Address)
+	} else {
+		err = d.Store.SetDisabled(ctx, in.Address, false)
+	}
+	if err != nil {
 		return storage.Account{}, err
 	}
 	return d.Store.AccountByAddress(ctx, in.Address)

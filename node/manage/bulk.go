@@ -110,6 +110,7 @@ type plan struct {
 	hosted  map[string]bool
 	taken   map[string]string // what already uses each address
 	changes []storage.AccountChange
+	leaving []storage.Account // the administrators who lose their role or their login
 	result  Provisioned
 
 	invitations *invitation.Service
@@ -245,7 +246,7 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 	if err != nil && !create {
 		return err
 	}
-	if err := p.checkRole(ctx, now, w.admin); err != nil {
+	if err := checkRole(now, w.admin); err != nil {
 		return err
 	}
 	if now.Disabled && w.Disabled != nil && *w.Disabled {
@@ -292,6 +293,9 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 		return fmt.Errorf("the password needs %d characters, and must not be the account's name", weak.MinLength)
 	}
 
+	if err := p.keepAdministrator(ctx, now, change, w); err != nil {
+		return err
+	}
 	if err := p.planFurther(ctx, &c, w); err != nil {
 		return err
 	}
@@ -304,18 +308,36 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 	return nil
 }
 
-// checkRole refuses a role for a new account or a program, and the demotion of the last administrator.
-func (p *plan) checkRole(ctx context.Context, a storage.Account, admin *bool) error {
+// checkRole refuses a role for a new account or a program.
+func checkRole(a storage.Account, admin *bool) error {
 	switch {
 	case admin == nil:
 		return nil
 	case a.ID == 0: // a mistyped address must not become an administrator, or hide that one remains
 		return errors.New("there is no such account; check the address, or use 'trivet account add'")
-	case !*admin:
-		return accountpart.KeepAdministrator(ctx, p.store, a)
-	case a.Service:
+	case *admin && a.Service:
 		return fmt.Errorf("%s is a program's account, and cannot administer", a.Address)
 	}
+	return nil
+}
+
+// keepAdministrator refuses a change that, together with those before it, leaves no administrator who can log in.
+func (p *plan) keepAdministrator(ctx context.Context, a storage.Account, c storage.AccountChange, w Wanted) error {
+	if !a.Admin {
+		return nil
+	}
+
+	signsOn, err := accountpart.SignsOn(ctx, p.store, a)
+	losesLogin := c.Disabled != nil && *c.Disabled || w.removePassword && c.Verifier != nil && !signsOn
+	if err != nil || c.Admin == nil && !losesLogin {
+		return err
+	}
+
+	leaving := append(p.leaving, a)
+	if err := accountpart.KeepAdministrator(ctx, p.store, leaving...); err != nil {
+		return err
+	}
+	p.leaving = leaving
 	return nil
 }
 
@@ -359,13 +381,13 @@ func (p *plan) nextVerifier(
 
 // voidVerifier returns a verifier that ends an account's password, or nil if it has none.
 func (p *plan) voidVerifier(ctx context.Context, c *Change) (*storage.Verifier, error) {
-	now, err := p.store.Credentials(ctx, c.Address)
-	if err != nil {
+	has, err := accountpart.HasPassword(ctx, p.store, c.Address) // a new verifier ends an invitation too
+	if err != nil || !has {
 		return nil, err
 	}
 
-	invited, err := p.store.PasswordLinks.IsInvited(ctx, c.Address) // a new verifier ends that too
-	if err != nil || auth.IsNoPassword(now.Verifier) && now.ImportedHash == "" && !invited {
+	now, err := p.store.Credentials(ctx, c.Address)
+	if err != nil {
 		return nil, err
 	}
 

@@ -15,7 +15,7 @@ func (d *Directory) Feature() feature.Part {
 		Operations: d.Operations(),
 		Reads: []string{
 			"account.id", "account.limit.show", "account.list", "account.salt", "account.show", "alias.list",
-			"database.list", "database.totals", "device.list", "directory.totals",
+			"alias.dependent.list", "database.list", "database.totals", "device.list", "directory.totals",
 			"domain.list", "factor.list", "forward.list", "group.list", "group.show", "imap.submitters",
 			"imap.withheld", "password.list", "removal.list", "session.list",
 			"sql.limits.show", "token.list", "vacation.show",

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"trivet/internal/feature"
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/internal/storage/removal"
 	"trivet/node/control"
 	"trivet/storage"
@@ -35,9 +36,22 @@ func (d *Directory) removing(
 	}
 }
 
+// accountRemoval adds what only a page sends: the ID of the [aliasPlan] that it has shown.
+type accountRemoval struct {
+	control.Named
+	Aliases string `json:"aliases"`
+}
+
 // removeAccount removes an account, and deletes its address from the settings that name accounts.
-func (d *Directory) removeAccount(ctx context.Context, in control.Named) (out control.Removed, err error) {
+func (d *Directory) removeAccount(ctx context.Context, in accountRemoval) (out control.Removed, err error) {
 	address, err := directory.Canonical(in.Name)
+	if err != nil {
+		return out, err
+	}
+	if err := accountpart.KeepAdministratorAt(ctx, d.Store, address); err != nil {
+		return out, err
+	}
+	aliases, err := d.agreedAliases(ctx, address, in.Aliases)
 	if err != nil {
 		return out, err
 	}
@@ -47,10 +61,12 @@ func (d *Directory) removeAccount(ctx context.Context, in control.Named) (out co
 	}
 
 	settings, settingsErr := d.accountSettings(ctx, address)
+	settings.Aliases = aliases
 	lost, lostErr := d.losses(ctx, address)
 	endMeetings, err := d.PrepareRemoval(ctx, address)
 	if err = cmp.Or(settingsErr, lostErr, err); err == nil {
-		out, err = d.removing(d.Store.RemoveAccount)(ctx, in)
+		remove := func(ctx context.Context, name string) error { return d.removeWithAliases(ctx, name, aliases) }
+		out, err = d.removing(remove)(ctx, in.Named)
 	}
 	if err != nil {
 		return out, err
@@ -97,7 +113,7 @@ func (d *Directory) removeGroup(ctx context.Context, in control.Named) (out cont
 	}
 	slices.Sort(lost)
 
-	out, err = d.removing(d.Store.RemoveGroup)(ctx, in)
+	out, err = d.removing(d.unlessPointedTo(d.Store.RemoveGroup))(ctx, in)
 	addLosses(&out, slices.Compact(lost))
 	return out, err
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"trivet/imap"
 	"trivet/internal/storage/removal"
@@ -48,6 +49,7 @@ type keptSettings struct {
 	Withheld []string          `json:"withheld,omitempty"` // IMAP capabilities
 	Alerts   bool              `json:"alerts,omitempty"`
 	DNS      map[string][]byte `json:"dns,omitempty"` // certificate files, by name
+	Aliases  []aliasFate       `json:"aliases,omitempty"`
 }
 
 // keepSettings stores settings with the removal that has just happened, and reports in out whether that can be
@@ -109,18 +111,25 @@ func (d *Directory) restore(ctx context.Context, kind string, in AccountRestore)
 	if err != nil || found.Settings == nil {
 		return r, err
 	}
-	if err := d.restoreSettings(ctx, r.Restored, found.Settings); err != nil {
-		r.Missing = append(r.Missing, fmt.Sprint("its settings for IMAP, alerts or DNS: ", err))
+	if err := d.restoreSettings(ctx, in.Name, r.Restored, found.Settings); err != nil {
+		r.Missing = append(r.Missing, fmt.Sprint("its aliases, or its settings for IMAP, alerts or DNS: ", err))
 	}
 	return r, nil
 }
 
-func (d *Directory) restoreSettings(ctx context.Context, name string, text []byte) error {
+// restoreSettings restores what was kept of former, which is now called name.
+func (d *Directory) restoreSettings(ctx context.Context, former, name string, text []byte) error {
 	var s keptSettings
 	if err := json.Unmarshal(text, &s); err != nil {
 		return err
 	}
-	err := d.zones.RestoreDomainFiles(ctx, s.DNS)
+	for _, alias := range s.Aliases {
+		if i := slices.Index(alias.Before, former); i >= 0 {
+			alias.Before[i] = name
+		}
+	}
+
+	err := errors.Join(d.restoreAliases(ctx, s.Aliases), d.zones.RestoreDomainFiles(ctx, s.DNS))
 	if s.Alerts && d.Alerts != nil {
 		err = errors.Join(err, d.Alerts.AddRecipient(ctx, name))
 	}

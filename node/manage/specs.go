@@ -50,9 +50,11 @@ func (d *Directory) provisioningOperations() map[string]control.Operation {
 			ShowAccount.Name:    control.Op(d.showAccount),
 			SetAccount.Name:     control.Op(d.setAccount),
 			ImportAccounts.Name: control.Op(d.importAccounts),
+			RemoveAccount.Name:  control.Op(d.removeAccount),
+
+			"alias.dependent.list": control.Op(d.planAliases),
 		},
 		RenameAccount.Bind(d.renameAccount),
-		RemoveAccount.Bind(d.removeAccount),
 		AddAlias.Bind(func(ctx context.Context, in AliasChange) (storage.Alias, error) {
 			return d.Store.CreateAlias(ctx, in.Address, in.Targets)
 		}),
@@ -60,7 +62,7 @@ func (d *Directory) provisioningOperations() map[string]control.Operation {
 			return d.Store.SetAlias(ctx, in.Address, in.Targets)
 		}),
 		ImportAliases.Bind(d.importAliases),
-		RemoveAlias.Bind(d.removing(d.Store.RemoveAlias)),
+		RemoveAlias.Bind(d.removing(d.unlessPointedTo(d.Store.RemoveAlias))),
 		AddDomain.Bind(d.addDomain),
 		RenameDomain.Bind(d.renameDomain),
 		RemoveDomain.Bind(d.removeDomain),

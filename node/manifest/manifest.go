@@ -12,6 +12,7 @@ import (
 
 	"trivet/internal/base/opening"
 	"trivet/internal/feature"
+	accountpart "trivet/internal/feature/account/part"
 	mailpart "trivet/internal/mail/part"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -276,7 +277,7 @@ func (a *Applier) applySettings(ctx context.Context, in Request) (Applied, error
 	operations := a.all()
 	for _, s := range plan.Changes {
 		_, err := operations[s.Operation](ctx, s.Input)
-		a.journal.NoteChange(journal.Actor(ctx), s.Operation, control.SubjectOf(s.Input), err)
+		a.journal.NoteChange(journal.Actor(ctx), control.AuditName(s.Operation, s.Input), control.SubjectOf(s.Input), err)
 		if err != nil {
 			return out, &storage.Error{
 				Op:   "apply settings",
@@ -319,8 +320,23 @@ func (a *Applier) plan(ctx context.Context, text string) (Applied, error) {
 		return Applied{}, err
 	}
 
+	if err := a.keepAdministrator(ctx, accounts, wanted); err != nil {
+		return Applied{}, err
+	}
+
 	steps, err := stepsBetween(now, wanted, operator.Target(accounts))
 	return Applied{Changes: steps, Unapplied: unapplied(now, wanted)}, err
+}
+
+// keepAdministrator refuses a document that disables the last administrator, before its first step is made.
+func (a *Applier) keepAdministrator(ctx context.Context, accounts []storage.Account, wanted settingsText) error {
+	var leaving []storage.Account
+	for _, account := range accounts {
+		if account.Admin && wanted.Accounts[account.Address].Disabled {
+			leaving = append(leaving, account)
+		}
+	}
+	return accountpart.KeepAdministrator(ctx, a.Store, leaving...)
 }
 
 // settingsProblem rewrites a TOML error to show its position in the document.

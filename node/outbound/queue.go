@@ -2,8 +2,8 @@ package outbound
 
 import (
 	"context"
-	"slices"
 	"strconv"
+	"time"
 
 	"trivet/node/control"
 	"trivet/storage"
@@ -15,6 +15,8 @@ type QueueChange struct {
 	IDs    []string             `json:"ids,omitempty"` // IDs of messages or of single recipients
 	Filter *storage.QueueFilter `json:"filter,omitempty"`
 	Within string               `json:"within,omitempty"` // for IDs, as in a filter
+	// Until spares the messages that were queued later, which a page has not shown.
+	Until time.Time `json:"until,omitzero"`
 }
 
 // QueueChanged is the result of a [QueueChange].
@@ -26,14 +28,14 @@ type QueueChanged struct {
 func (s *Sender) changeQueueHere(ctx context.Context, in QueueChange) (QueueChanged, error) {
 	var out QueueChanged
 	if in.Filter != nil {
-		return out, s.changeQueuePages(ctx, in.Change, *in.Filter, &out)
+		return out, s.changeQueuePages(ctx, in, *in.Filter, &out)
 	}
 	for _, id := range in.IDs {
 		f, err := s.queueFilterOf(ctx, id, in.Within)
 		if err != nil {
 			return out, err
 		}
-		if err := s.changeQueuePages(ctx, in.Change, f, &out); err != nil {
+		if err := s.changeQueuePages(ctx, in, f, &out); err != nil {
 			return out, err
 		}
 	}
@@ -41,23 +43,29 @@ func (s *Sender) changeQueueHere(ctx context.Context, in QueueChange) (QueueChan
 }
 
 func (s *Sender) changeQueuePages(
-	ctx context.Context, change storage.QueueChange, f storage.QueueFilter, out *QueueChanged,
+	ctx context.Context, in QueueChange, f storage.QueueFilter, out *QueueChanged,
 ) error {
 	for {
 		page, err := s.Store.ListQueue(ctx, f)
 		if err != nil || len(page) == 0 {
 			return err
 		}
-		ids := make([]int64, len(page))
-		for i, e := range page {
-			ids[i] = e.ID
+		var ids []int64
+		for _, e := range page {
+			f.After = max(f.After, e.ID)
+			if in.Until.IsZero() || !e.Message.Created.After(in.Until) {
+				ids = append(ids, e.ID)
+			}
 		}
-		done, err := s.Store.ChangeQueue(ctx, change, ids)
+		if len(ids) == 0 {
+			continue
+		}
+
+		done, err := s.Store.ChangeQueue(ctx, in.Change, ids)
 		out.Recipients += done
 		if err != nil {
 			return err
 		}
-		f.After = slices.Max(ids)
 	}
 }
 

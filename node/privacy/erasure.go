@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"trivet/backup"
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -61,6 +62,9 @@ func (s *Service) erase(ctx context.Context, in Request) ([]Status, error) {
 	}
 	address := local + "@" + domain
 	if !in.Removed {
+		if err := accountpart.KeepAdministratorAt(ctx, s.Store, address); err != nil {
+			return nil, err
+		}
 		if _, err := s.directory.PassOnCalendars(ctx, address); err != nil {
 			return nil, err
 		}

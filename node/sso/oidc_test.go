@@ -53,6 +53,7 @@ func TestGroupsOverageKeepsRights(t *testing.T) {
 	var log bytes.Buffer
 	f.Log = slog.New(slog.NewTextHandler(&log, nil)) // the store and the log keep their own
 	p, ann := f.withProvider(idptest.Entra), user("s-ann", "ann")
+	f.enters(p, user("s-bob", "bob").With(idptest.Claims{"groups": []string{"it"}}), "bob") // another administrator
 	for _, c := range []struct {
 		claims idptest.Claims
 		admin  bool

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/storage"
 )
 
@@ -73,6 +74,9 @@ func (s *Service) setRoles(
 		if err != nil || has[role] == on {
 			continue
 		}
+		if role == "admin" && !on && s.mustStayAdministrator(ctx, a) {
+			continue
+		}
 		switch role {
 		case "admin":
 			err = s.Store.People.Provision(ctx,
@@ -85,6 +89,16 @@ func (s *Service) setRoles(
 		s.journal.NoteChange(at.Kind, fmt.Sprintf("role.%s=%t", role, on), a.Address, err)
 	}
 	return err
+}
+
+// mustStayAdministrator reports whether taking the role could leave no administrator. That is no error, which
+// would refuse the administrator's login.
+func (s *Service) mustStayAdministrator(ctx context.Context, a storage.Account) bool {
+	err := accountpart.KeepAdministrator(ctx, s.Store, a)
+	if err != nil {
+		s.Log.Warn("an administrator keeps the role, although the groups no longer give it", "error", err)
+	}
+	return err != nil
 }
 
 func (s *Service) setGrants(
@@ -104,7 +118,11 @@ func (s *Service) setGrants(
 		}
 		if err == nil && decided && d.Owner != a.Address && has != privileges[level] {
 			_, err = s.Store.GrantDatabase(ctx, d.Name, a.Address, privileges[level])
-			s.journal.NoteChange(at.Kind, "database.grant", a.Address, err)
+			operation := "database.grant"
+			if level == 0 {
+				operation = "database.revoke"
+			}
+			s.journal.NoteChange(at.Kind, operation, a.Address, err)
 		}
 	}
 	return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/journal"
 	"trivet/storage"
 	"trivet/storage/identity"
@@ -26,6 +27,15 @@ func (s *Service) suspensionOf(a storage.Account, subject string) suspension {
 func (s suspension) begin(ctx context.Context) (done bool, err error) {
 	if s.account.Disabled {
 		return false, nil
+	}
+
+	// Without a password of its own, the account has no login that the directory has not ended already.
+	hasPassword, err := accountpart.HasPassword(ctx, s.store, s.account.Address)
+	if err == nil && hasPassword {
+		err = accountpart.KeepAdministrator(ctx, s.store, s.account)
+	}
+	if err != nil {
+		return false, err
 	}
 	return s.note("account.disable", s.store.Identities.Suspend(ctx, s.link))
 }

@@ -105,6 +105,28 @@ func TestLeaversAndTheirReturn(t *testing.T) {
 	f.reports()
 }
 
+func TestDirectoryLeavesTheLastAdministrator(t *testing.T) {
+	f := newFixture(t)
+	d := f.withDirectory("ann", "bob", "cy")
+
+	f.must(f.set(kindLDAP, object{"right": []string{"Nobody=admin"}}))
+	f.must(f.bind("ann"))
+	if !f.account("ann").Admin {
+		t.Error("the last administrator has lost the role with the group")
+	}
+
+	verifier, err := auth.NewVerifier("her own password")
+	f.must(err)
+	f.must(f.Store.SetPassword(f.ctx, "ann@example.org", verifier))
+	d.Set(annDN, "userAccountControl", "514")
+
+	out, err := f.sync(f.ctx, control.Nothing{})
+	f.has(fmt.Sprint(out, err), "last administrator")
+	if ann := f.account("ann"); ann.Disabled || !ann.Admin {
+		t.Errorf("got %+v, want an enabled administrator", ann)
+	}
+}
+
 func TestLoginEndsASuspension(t *testing.T) {
 	f := newFixture(t)
 	d := f.withDirectory("cy")

@@ -172,7 +172,7 @@ func TestPeopleDomainAdministrator(t *testing.T) {
 	id := n.Value(n.Run("queue list --to blind@far.example"), "id")
 	n.Has(v.Post("/admin/queue", "do=queue-erase&sure=1&id="+id), "404 ")
 	n.Wait("her mail is dropped", func() bool { // not while it is being tried
-		return !strings.Contains(v.Post("/admin/queue", "do=queue-erase&sure=1&all=1"), "@far.")
+		return !strings.Contains(v.Post("/admin/queue", "do=queue-erase&sure=1&all=2100-01-01T00:00:00Z"), "@far.")
 	})
 	n.Has(v.Get("/admin/queue"), `!"count">1<`, `!"count">2<`, `!"count">3<`)
 	n.Run("queue list", "private@", "blind@")

@@ -50,6 +50,7 @@ func (v accountView) LastLogin() *accountLogin {
 type accountEntry struct {
 	ID, Section, Kind, Name, Detail, Scope, Fate string
 	Partial, Forwards, Suspended, Departs        bool
+	Level                                        string `json:"-"` // of a share of all folders: a key of the catalogue
 }
 
 // Sections returns the sections in their order.
@@ -90,12 +91,42 @@ func (c *call) accountView(address string) (v accountView, _ error) {
 	foreign := func(e accountEntry) bool { return !c.scope.sees(e.Scope) }
 	v.Entries, v.Shared = slices.DeleteFunc(v.Entries, foreign), slices.DeleteFunc(v.Shared, foreign)
 
+	v.Entries = withLevels(v.Entries)
 	for i, e := range v.Entries {
 		if !c.mayChange(e) {
 			v.Entries[i].ID = ""
 		}
 	}
 	return v, err
+}
+
+// withLevels gives each share of all folders the level that granted it. One that includes sending replaces the
+// colleague's entry as a delegate, because it is granted and removed in one step.
+func withLevels(entries []accountEntry) []accountEntry {
+	delegates, senders := map[string]accountEntry{}, map[string]bool{}
+	for _, e := range entries {
+		if e.Kind == "delegate" {
+			delegates[e.Name] = e
+		}
+	}
+
+	for i, e := range entries {
+		if e.Kind != "account-share" {
+			continue
+		}
+
+		delegate, sends := delegates[e.Name]
+		senders[e.Name] = sends && e.Detail == "edit"
+		switch {
+		case !senders[e.Name]:
+			entries[i].Level = "mail.level-" + e.Detail
+		case delegate.Detail == "":
+			entries[i].Level = "entry.level-send-mail"
+		default:
+			entries[i].Level = "entry.level-send"
+		}
+	}
+	return slices.DeleteFunc(entries, func(e accountEntry) bool { return e.Kind == "delegate" && senders[e.Name] })
 }
 
 func removedEntry(c *call, f form) (any, error) {

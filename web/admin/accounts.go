@@ -20,6 +20,7 @@ var accountActions = map[string]action{
 		return account, cmp.Or(verifierErr, err)
 	}},
 	"account-add-invite": {op: "account.add", subject: by("address"), scoped: true, show: true, input: invitedAccount},
+	"account-add-shared": {op: "account.shared.add", subject: by("address"), scoped: true, input: sharedMailbox},
 	"account-invite":     {op: "account.invite", subject: by("address"), scoped: true, show: true, input: texts("address", "to")},
 	"account-password": {op: "account.password", subject: by("address"), scoped: true, input: func(c *call, f form) (any, error) {
 		v, err := c.verifierWithSalt(f)
@@ -47,21 +48,22 @@ var accountActions = map[string]action{
 		recipients, recipientsErr := f.limit("recipients")
 		return object{"address": f.text("address"), "change": storage.SubmissionLimit{Messages: messages, Recipients: recipients}}, cmp.Or(err, recipientsErr)
 	}},
-	"account-remove": {op: "account.remove", subject: by("address"), scoped: true, input: named("address"), sure: "admin.sure-account", restorable: true, gone: "/admin/accounts"},
+	"account-remove": {op: "account.remove", subject: by("address"), scoped: true, input: accountRemoval,
+		sure: "admin.sure-account", effects: fateOfAliases, restorable: true, gone: "/admin/accounts"},
 	"factor-remove":  {op: "factor.remove", subject: by("address"), scoped: true, input: named("address"), sure: "admin.sure-factors"},
 	"session-end":    {op: "session.end", subject: by("address"), scoped: true, input: sessionEnd},
-	"oauth-revoke":   {op: "oauth.device.revoke", subject: by("address"), scoped: true, input: texts("address", "id")},
+	"oauth-revoke":   {op: "oauth.device.revoke", subject: by("address"), scoped: true, input: texts("address", "id"), sure: "oauth.revoke-sure", asksOf: "name"},
 	"connection-end": {op: "connection.end", subject: by("address"), scoped: true, input: texts("address", "id")},
 	"password-add": {op: "password.add", subject: by("address"), scoped: true, input: func(c *call, f form) (any, error) {
 		v, err := c.verifierWithSalt(f)
 		return object{"address": f.text("address"), "name": f.text("name"), "scope": f.text("scope"), "verifier": v}, err
 	}},
-	"password-remove": {op: "password.remove", subject: by("address"), scoped: true, input: texts("address", "name")},
+	"password-remove": {op: "password.remove", subject: by("address"), scoped: true, input: texts("address", "name"), sure: "admin.sure", asksOf: "name"},
 	"token-add": {op: "token.add", subject: by("address"), scoped: true, show: true, input: func(_ *call, f form) (any, error) {
 		valid, err := f.hours("hours")
 		return object{"address": f.text("address"), "name": f.text("name"), "valid": valid}, err
 	}},
-	"token-remove": {op: "token.remove", subject: by("address"), scoped: true, input: texts("address", "name")},
+	"token-remove": {op: "token.remove", subject: by("address"), scoped: true, input: texts("address", "name"), sure: "admin.sure", asksOf: "name"},
 	"vacation-set": {op: "vacation.set", subject: by("address"), scoped: true, input: vacation},
 	"spam-choice": {op: "spam.choice", subject: by("address"), scoped: true, input: func(_ *call, f form) (any, error) {
 		return object{"address": f.text("address"), "challenge": f.text("challenge"), "digest": f.on("digest")}, nil
@@ -87,6 +89,15 @@ func invitedAccount(c *call, f form) (any, error) {
 		Invite bool   `json:"invite"`
 		To     string `json:"invite_to"`
 	}{account, true, f.text("invite_to")}, err
+}
+
+func sharedMailbox(c *call, f form) (any, error) {
+	for _, colleague := range f.list("colleagues") {
+		if err := c.mayName(colleague); err != nil {
+			return nil, err
+		}
+	}
+	return object{"address": f.text("address"), "name": f.text("name"), "colleagues": f.list("colleagues"), "level": f.text("level")}, nil
 }
 
 // changedAccount builds the input that changes one field of an existing account.
@@ -189,8 +200,12 @@ type oauthDevice struct {
 
 type accountPage struct {
 	storage.Account
-	Closed    bool // the visitor may not change the account, so its credentials are not listed
-	View      accountView
+	Closed  bool // the visitor may not change the account, so its credentials are not listed
+	View    accountView
+	Removal struct {
+		Plan    string // the ID of the aliasPlan
+		Effects []string
+	}
 	Passwords []storage.AppPassword
 	Factors   factors
 	Sending   sending
@@ -241,6 +256,12 @@ func loadAccount(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	plan, _, err := c.aliasPlan(account.Address)
+	if err != nil {
+		return nil, err
+	}
+	p.Removal.Plan, p.Removal.Effects = plan.ID, c.describe(plan)
 
 	about := object{"name": account.Address}
 	if err := c.askAll([]question{{"password.list", about, &p.Passwords}, {"factor.list", about, &p.Factors}, {"token.list", object{"address": account.Address}, &p.Tokens},

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"maps"
+	"strings"
 
 	"trivet/auth"
 	"trivet/internal/auth/weak"
@@ -25,6 +26,12 @@ type action struct {
 	input    func(c *call, f form) (any, error)
 	// sure is the catalogue key of a confirmation question. The subject, if any, is its argument.
 	sure string
+	// asksOf names the field that is the question's argument in place of the subject.
+	asksOf string
+	// deletes tells whether a form needs the question, if not all do.
+	deletes func(f form) bool
+	// effects returns further sentences for the question.
+	effects func(c *call, f form) ([]string, error)
 	// restorable adds to the question that the removal can be undone.
 	restorable bool
 	show       bool   // show the operation's result
@@ -46,6 +53,37 @@ func allActions() map[string]action {
 	}
 	return all
 }
+
+// question returns what to ask before the action, or "".
+func (act action) question(c *call, f form) (string, error) {
+	if act.sure == "" || f.on("sure") || act.deletes != nil && !act.deletes(f) {
+		return "", nil
+	}
+
+	var args []any
+	if act.asksOf != "" {
+		args = []any{f.text(act.asksOf)}
+	} else if act.subject != nil {
+		args = []any{act.subject(f)}
+	}
+
+	sentences := []string{c.T(act.sure, args...)}
+	if act.effects != nil {
+		effects, err := act.effects(c, f)
+		if err != nil {
+			return "", err
+		}
+		sentences = append(sentences, effects...)
+	}
+	if act.restorable {
+		sentences = append(sentences, c.T("removed.undo"))
+	}
+	return strings.Join(sentences, " "), nil
+}
+
+// filled and empty return conditions on a form's field.
+func filled(field string) func(form) bool { return func(f form) bool { return f.on(field) } }
+func empty(field string) func(form) bool  { return func(f form) bool { return !f.on(field) } }
 
 // object is the JSON input of an operation.
 type object map[string]any

@@ -6,11 +6,9 @@ import (
 	"embed"
 	"errors"
 	"html/template"
-	"maps"
 	"math"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -56,7 +54,6 @@ type Admin struct {
 	now      func() time.Time
 	sections []*section
 	actions  map[string]action
-	sure     *template.Template // confirmation page for irreversible actions
 
 	checkedDomains concurrent.Map // by domain, whether the overview last found its DNS records right
 }
@@ -68,7 +65,6 @@ func New(shell *web.Shell, ops Operations, store Store, now func() time.Time) (*
 	if err := shell.AddAssets(assets, "assets"); err != nil {
 		return nil, err
 	}
-	a.sure = shell.LazyPage(templates, "templates/frame.html", "templates/sure.html")
 	for _, r := range a.sections {
 		r.page = shell.LazyPage(templates, r.files()...)
 		access := web.Access{Role: web.User, Body: r.body, Edits: r.body == 0}
@@ -233,7 +229,7 @@ func (v view) Acted(prefix string) bool {
 func (v view) Self() string { return v.req.URL.EscapedPath() }
 
 func (a *Admin) show(w http.ResponseWriter, c *call, section *section) error {
-	if c.Done == "" {
+	if c.req.Method == http.MethodGet { // a form is posted to the URL that told of the last success
 		c.Done, c.About = c.query("done"), c.query("about")
 	}
 	if _, known := a.actions[c.Done]; !known {
@@ -296,7 +292,7 @@ func (a *Admin) do(w http.ResponseWriter, c *call, section *section) error {
 	}
 	f := form{r.PostForm, r.MultipartForm, c.Zone}
 	if f.text("do") == "account-add" && f.text("invite_to") != "" && f.Get("password") == "" { // Enter presses the first button
-		f.Set("do", "account-add-invite")
+		f.Values["do"] = []string{"account-add-invite", "account-add"} // as the second button sends it
 	}
 
 	name := f.text("do")
@@ -304,18 +300,17 @@ func (a *Admin) do(w http.ResponseWriter, c *call, section *section) error {
 	if !known {
 		return &storage.Error{Op: "administer", Kind: storage.KindInvalid, Hint: "go back and try again"}
 	}
-	if err := c.permits(act, f); err != nil {
+
+	question, err := "", c.permits(act, f)
+	if err == nil {
+		question, err = act.question(c, f)
+	}
+	if question != "" {
+		_, err := a.shell.Confirm(w, r, c.Visit, question, r.URL.EscapedPath())
 		return err
 	}
-	if act.sure != "" && !f.on("sure") {
-		return a.ask(w, c, act, f)
-	}
-	in, err := act.input(c, f)
 	if err == nil {
-		var changes []route.Change
-		ctx := opening.FromPage(r.Context(), c.Account.Address, f.Values)
-		err = c.operate(route.Collect(ctx, &changes), act.op, in)
-		c.noteReach(changes)
+		err = c.run(act, f)
 	}
 	if errors.As(err, new(*opening.Question)) {
 		return err
@@ -324,6 +319,7 @@ func (a *Admin) do(w http.ResponseWriter, c *call, section *section) error {
 		c.Problem, c.Form, c.Secret = err, r.PostForm, ""
 		return a.show(w, c, section)
 	}
+
 	c.Done = name
 	if act.subject != nil {
 		c.About = act.subject(f)
@@ -347,46 +343,18 @@ func (a *Admin) do(w http.ResponseWriter, c *call, section *section) error {
 	return nil
 }
 
-// series is the input of an action that runs its operation once for each element, until one fails.
-type series []any
+// run runs the operation of an action, and keeps its result.
+func (c *call) run(act action, f form) error {
+	in, err := act.input(c, f)
+	if err != nil {
+		return err
+	}
 
-func (c *call) operate(ctx context.Context, op string, in any) error {
-	all, several := in.(series)
-	if !several {
-		all = series{in}
-	}
-	for _, one := range all {
-		if err := c.ops.Operate(ctx, c.Account, op, one, &c.Result); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// confirmation holds the data of the page that confirms an action without JavaScript.
-type confirmation struct {
-	Question string
-	Fields   []field
-}
-
-type field struct{ Name, Value string }
-
-// ask renders a page that asks for confirmation and repeats the form's fields.
-func (a *Admin) ask(w http.ResponseWriter, c *call, act action, f form) error {
-	s := confirmation{Question: c.T(act.sure)}
-	if act.subject != nil {
-		s.Question = c.T(act.sure, act.subject(f))
-	}
-	if act.restorable {
-		s.Question += " " + c.T("removed.undo")
-	}
-	for _, name := range slices.Sorted(maps.Keys(f.Values)) {
-		for _, value := range f.Values[name] {
-			s.Fields = append(s.Fields, field{name, value})
-		}
-	}
-	v := view{call: c, Data: s, Title: "admin.sure-title", Groups: a.groups(c)}
-	return a.shell.Render(w, c.req, c.Visit, web.View{Title: v.Title, Page: a.sure, Data: v, App: true, Styles: []string{"admin.css"}, Modules: []string{"admin.js"}})
+	var changes []route.Change
+	ctx := opening.FromPage(c.req.Context(), c.Account.Address, f.Values)
+	err = c.ops.Operate(route.Collect(ctx, &changes), c.Account, act.op, in, &c.Result)
+	c.noteReach(changes)
+	return err
 }
 
 // section is a page of the administration.

@@ -308,7 +308,7 @@ func TestActions(t *testing.T) {
 		{"alias-add", "alias.add", `{"address":"a@example.org","targets":["b@example.org","c@example.com"]}`, []string{"address", "a@example.org", "targets", "b@example.org,\r\n c@example.com"}},
 		{"forward-set", "forward.set", `{"address":"ann@example.org","targets":["x@example.com"],"keep":true}`, []string{"address", "ann@example.org", "targets", "x@example.com", "keep", "1"}},
 		{"queue-hold", "queue.change", `{"change":2,"ids":["77","78"]}`, []string{"id", "77", "id", "78"}},
-		{"queue-drop", "queue.change", `{"change":3,"filter":{}}`, []string{"all", "1"}},
+		{"queue-drop", "queue.change", `{"change":3,"filter":{},"until":"2026-12-18T01:00:00Z"}`, []string{"all", "2026-12-18T01:00:00Z"}},
 		{"route-set", "route.set", `{"check":true,"connections":0,"domain":"*","host":"smtp.example.com","implicit_tls":false,"oauth":"",` +
 			`"one_signature":true,"password":"x","port":587,"rate":30,"send_as":"","sender":false,"share":false,"tls":"verify","user":"u"}`,
 			[]string{"check", "1", "rate", "30", "one_signature", "one", "domain", "*", "host", "smtp.example.com", "tls", "verify", "user", "u", "password", "x"}},
@@ -413,9 +413,9 @@ func TestSure(t *testing.T) {
 		if act.sure == "" {
 			continue
 		}
-		before := len(*b.asked)
-		_, body := b.post("/admin/queue?state=held", "do", name, "id", "77", "id", "78", "address", "ann@example.org", "name", "x", "domain", "example.org", "node", "n2")
-		if len(*b.asked) != before || !strings.Contains(body, `name="sure" value="1"`) || !strings.Contains(body, `name="id" value="78"`) || !strings.Contains(body, `name="do" value="`+name+`"`) {
+		before := b.changes()
+		_, body := b.post("/admin/queue?state=held", "do", name, "remove", "1", "reset", "1", "id", "77", "id", "78", "address", "ann@example.org", "name", "x", "domain", "example.org", "node", "n2")
+		if b.changes() != before || !strings.Contains(body, `name="sure" value="1"`) || !strings.Contains(body, `name="id" value="78"`) || !strings.Contains(body, `name="do" value="`+name+`"`) {
 			t.Errorf("%s is not asked for:\n%s", name, body)
 		}
 	}

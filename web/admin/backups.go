@@ -5,46 +5,17 @@ import (
 	"slices"
 	"time"
 
-	"trivet/internal/storage/restore"
 	"trivet/web"
 )
 
 // backupActions are the forms for backups. The leader makes and verifies backups asynchronously.
 var backupActions = map[string]action{
-	"backup-now":   {op: "backup.order", input: func(*call, form) (any, error) { return object{"backup": true}, nil }},
-	"backup-check": {op: "backup.order", input: func(*call, form) (any, error) { return object{"check": true}, nil }},
-	"backup-key":   {op: "backup.key", show: true, input: func(*call, form) (any, error) { return object{}, nil }},
-	"backup-off":   {op: "backup.set", sure: "admin.sure-backup-off", input: func(*call, form) (any, error) { return object{}, nil }},
-	"backup-claim": {op: "backup.claim", sure: "backup.sure-claim", input: func(*call, form) (any, error) { return object{}, nil }},
-	"backup-restore": {op: "backup.restore", input: func(c *call, f form) (any, error) {
-		identity, err := f.backupKey()
-		in := object{"backup": f.text("backup"), "into": f.text("into"), "identity": identity}
-		if f.text("at") != "" {
-			at, err := restore.ParseLocal(f.text("at"), c.Zone)
-			if err != nil {
-				return nil, invalid("continuous.outside")
-			}
-			in["backup"] = at.Format(time.RFC3339)
-		}
-		switch what := f.text("what"); {
-		case f.text("name") == "":
-			return nil, invalid("admin.form-restore")
-		case what == "database":
-			in["name"] = f.text("name")
-		case what == "site":
-			in["site"] = f.text("name")
-		case what == "missing":
-			in["address"], in["missing"] = f.text("name"), true
-		default:
-			in["address"] = f.text("name")
-		}
-		for _, field := range []string{"folder", "calendar", "address_book", "to"} {
-			if f.text(field) != "" {
-				in[field] = f.text(field)
-			}
-		}
-		return in, err
-	}},
+	"backup-now":     {op: "backup.order", input: func(*call, form) (any, error) { return object{"backup": true}, nil }},
+	"backup-check":   {op: "backup.order", input: func(*call, form) (any, error) { return object{"check": true}, nil }},
+	"backup-key":     {op: "backup.key", show: true, input: func(*call, form) (any, error) { return object{}, nil }},
+	"backup-off":     {op: "backup.set", sure: "admin.sure-backup-off", input: func(*call, form) (any, error) { return object{}, nil }},
+	"backup-claim":   {op: "backup.claim", sure: "backup.sure-claim", input: func(*call, form) (any, error) { return object{}, nil }},
+	"backup-restore": {op: "backup.restore", input: restoreInput},
 	"backup-set": {op: "backup.set", show: true, input: func(_ *call, f form) (any, error) {
 		every, err := f.hours("hours")
 		days, daysErr := f.whole("days")
@@ -139,6 +110,7 @@ type restored struct {
 	Rows      int
 	Objects   int
 	Account   string
+	Revived   string // "undone" or "created", if the account had been removed
 	Site      string
 	Notes     []string
 }

@@ -16,7 +16,7 @@ var banActions = map[string]action{
 		}
 		return in, err
 	}},
-	"ban-lift": {op: "ban.lift", input: texts("network")},
+	"ban-lift": {op: "ban.lift", sure: "admin.sure-lift", asksOf: "network", input: texts("network")},
 }
 
 func loadBans(c *call) (any, error) {

@@ -91,6 +91,9 @@ func (m member) Kind() string {
 	return m.Role
 }
 
+// CanLead reports whether the node could become the leader now.
+func (m member) CanLead() bool { return !m.Replica && m.Role != "learner" && m.InContact && m.Ready }
+
 // Lag returns the node's replication lag in seconds, rounded to tenths.
 func (m member) Lag() float64 { return math.Round(m.LagSeconds*10) / 10 }
 

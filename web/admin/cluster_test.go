@@ -27,3 +27,16 @@ func TestClusterPageSaysWhatIsLeftToDo(t *testing.T) {
 		t.Error("a port that opened only here cannot be tried again")
 	}
 }
+
+func TestDeadNodeCannotBeMadeTheLeader(t *testing.T) {
+	b := newBench(t).as("root@example.org")
+	b.answers["status"] = `{"ready":true,"nodes":[{"id":"n1","role":"leader","in_contact":true,"ready":true},
+		{"id":"n2","role":"voter","in_contact":true,"ready":true},{"id":"dead","role":"voter"}]}`
+
+	_, page := b.get("/admin/cluster")
+	for node, want := range map[string]int{"n2": 3, "dead": 1} { // a live one can also lead, and be preferred
+		if got := strings.Count(page, `name="node" value="`+node+`"`); got != want {
+			t.Errorf("%s has %d buttons, want %d", node, got, want)
+		}
+	}
+}

@@ -13,7 +13,7 @@ var complianceActions = map[string]action{
 			days, err := f.whole("days")
 			return object{"domain": f.text("domain"), "days": days}, err
 		}},
-	"archive-auditor": {op: "archive.auditor", subject: by("address"),
+	"archive-auditor": {op: "archive.auditor", sure: "admin.sure-right", deletes: filled("remove"), subject: by("address"),
 		input: func(_ *call, f form) (any, error) {
 			return object{"domain": f.text("domain"), "address": f.text("address"),
 				"remove": f.on("remove")}, nil

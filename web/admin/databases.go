@@ -21,14 +21,14 @@ var databaseActions = map[string]action{
 	"database-drop":    {op: "database.drop", subject: by("name"), input: named("name"), sure: "admin.sure-database", gone: "/admin/databases"},
 	"database-restore": {op: "database.restore", input: texts("name", "as")},
 	"database-owner":   {op: "database.set", input: texts("name", "owner")},
-	"database-grant":   {op: "database.grant", input: texts("name", "address", "privilege")},
+	"database-grant":   {op: "database.grant", sure: "admin.sure-right", asksOf: "address", deletes: empty("privilege"), input: texts("name", "address", "privilege")},
 	"database-attach": {op: "site.attach", subject: by("database"), input: texts("name", "database", "on"),
 		sure: "restore.sure-attach"},
 	"database-quota": {op: "database.quota", input: func(_ *call, f form) (any, error) {
 		quota, err := f.sizeInBytes("quota")
 		return object{"name": f.text("name"), "quota_bytes": quota}, err
 	}},
-	"database-feed": {op: "database.feed", input: func(_ *call, f form) (any, error) {
+	"database-feed": {op: "database.feed", sure: "admin.sure-feed", asksOf: "name", deletes: empty("on"), input: func(_ *call, f form) (any, error) {
 		return object{"name": f.text("name"), "on": f.on("on")}, nil
 	}},
 }

@@ -29,7 +29,7 @@ var domainActions = map[string]action{
 	}},
 	"dkim-activate": {op: "dkim.activate", subject: by("domain"), scoped: true, input: dkimChange},
 	"dkim-remove":   {op: "dkim.remove", subject: by("domain"), scoped: true, input: dkimChange, sure: "admin.sure-key"},
-	"administrator": {op: "domain.administrator", subject: by("address"), input: func(_ *call, f form) (any, error) {
+	"administrator": {op: "domain.administrator", sure: "admin.sure-right", deletes: filled("remove"), subject: by("address"), input: func(_ *call, f form) (any, error) {
 		return object{"domain": f.text("domain"), "address": f.text("address"), "remove": f.on("remove")}, nil
 	}},
 }

@@ -4,10 +4,9 @@ import "time"
 
 // jobActions are the forms that control background jobs.
 var jobActions = map[string]action{
-	"errand-stop": {
-		op:    "errand.stop",
-		input: func(*call, form) (any, error) { return object{}, nil },
-	},
+	"errand-stop": {op: "errand.stop", input: func(_ *call, f form) (any, error) {
+		return f.overlay(object{}, object{"began": f.text("began")}), nil
+	}},
 }
 
 // job describes the node's running or most recent background job, and its result.

@@ -18,7 +18,7 @@ var provisioningActions = map[string]action{
 		created: "to"},
 	"import-try":       importAction(true),
 	"import-apply":     importAction(false),
-	"api-token-remove": {op: "api.token.remove", subject: by("name"), input: named("name")},
+	"api-token-remove": {op: "api.token.remove", sure: "admin.sure", subject: by("name"), input: named("name")},
 	"api-token-add": {op: "api.token.add", subject: by("name"), show: true,
 		input: func(_ *call, f form) (any, error) {
 			days, err := f.whole("days")

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"strconv"
+	"time"
 
 	"trivet/storage"
 )
@@ -15,13 +16,13 @@ var queueActions = map[string]action{
 }
 
 // queueAction returns an action that applies change to the selected recipients, or to all that
-// match the page's filter, including those on later pages.
+// match the page's filter, including those on later pages, but none that was queued after the page was shown.
 func queueAction(change storage.QueueChange, sure string) action {
 	input := func(c *call, f form) (any, error) {
 		if f.on("all") {
 			filter, err := c.queueFilter()
 			filter.After, filter.Limit = 0, 0
-			return object{"change": change, "filter": filter}, err
+			return object{"change": change, "filter": filter, "until": f.text("all")}, err
 		}
 		if len(f.Values["id"]) == 0 {
 			return nil, invalid("admin.form-pick")
@@ -69,12 +70,13 @@ type queuePage struct {
 	Next       int64
 	State      string
 	Filtered   bool
+	Shown      string // the time, in RFC 3339
 }
 
 const queueRows = 100
 
 func loadQueue(c *call) (any, error) {
-	p := queuePage{State: c.query("state")}
+	p := queuePage{State: c.query("state"), Shown: c.now.Format(time.RFC3339Nano)}
 	f, err := c.queueFilter()
 	if err != nil {
 		return nil, err

@@ -13,13 +13,13 @@ var relayActions = map[string]action{
 		network, err := exactNetwork(f.text("network"))
 		return object{"network": network, "account": f.text("account")}, err
 	}},
-	"device-remove":  {op: "device.remove", input: texts("name")},
+	"device-remove":  {op: "device.remove", sure: "admin.sure", asksOf: "name", input: texts("name")},
 	"gateway-add":    {op: "gateway.add", input: texts("network", "results")},
-	"gateway-remove": {op: "gateway.remove", input: texts("name")},
+	"gateway-remove": {op: "gateway.remove", sure: "admin.sure", asksOf: "name", input: texts("name")},
 	"secondary-add": {op: "secondary.add", input: func(_ *call, f form) (any, error) {
 		return object{"domain": f.text("domain"), "everybody": f.on("everybody")}, nil
 	}},
-	"secondary-remove": {op: "secondary.remove", input: texts("name")},
+	"secondary-remove": {op: "secondary.remove", sure: "admin.sure", asksOf: "name", input: texts("name")},
 }
 
 // exactNetwork parses a network, or an address as a network of only that address.

@@ -11,7 +11,7 @@ import (
 // routeActions are the forms that change routes for outgoing mail.
 var routeActions = map[string]action{
 	"route-set": {op: "route.set", input: changedRoute},
-	"route-remove": {op: "route.remove", input: func(_ *call, f form) (any, error) {
+	"route-remove": {op: "route.remove", sure: "admin.sure", asksOf: "domain", input: func(_ *call, f form) (any, error) {
 		return object{"name": f.text("domain"), "sender": f.on("sender")}, nil
 	}},
 }

@@ -15,7 +15,7 @@ import (
 
 // senderActions are the forms for sender reputation, challenges, block lists and other checks.
 var senderActions = map[string]action{
-	"reputation-forget": {op: "spam.reputation.forget", input: named("name")},
+	"reputation-forget": {op: "spam.reputation.forget", sure: "admin.sure-forget", asksOf: "name", input: named("name")},
 	"kept-release":      {op: "spam.release", input: keptID},
 	"kept-drop":         {op: "spam.drop", input: keptID, sure: "admin.sure-kept"},
 	"sender-set": {op: "sender.set", input: func(_ *call, f form) (any, error) {
@@ -34,11 +34,11 @@ var senderActions = map[string]action{
 			"clamd": f.text("clamd"), "rspamd": f.text("rspamd"), "challenge_from": from, "challenge_keep": f.text("challenge_keep")}, cmp.Or(err, localErr, rateErr, fromErr)
 	}},
 	"sign-add": {op: "spam.signs.change", input: texts("name", "entry")},
-	"sign-remove": {op: "spam.signs.change", input: func(_ *call, f form) (any, error) {
+	"sign-remove": {op: "spam.signs.change", sure: "admin.sure", asksOf: "entry", input: func(_ *call, f form) (any, error) {
 		return object{"name": f.text("name"), "entry": f.text("entry"), "remove": true}, nil
 	}},
 	"list-add":    {op: "spam.settings", input: changedList},
-	"list-remove": {op: "spam.settings", input: func(_ *call, f form) (any, error) { return object{"remove_list": f.text("zone")}, nil }},
+	"list-remove": {op: "spam.settings", sure: "admin.sure", asksOf: "zone", input: func(_ *call, f form) (any, error) { return object{"remove_list": f.text("zone")}, nil }},
 	"list-check":  {op: "spam.dnsbl.check", show: true, input: named("zone")},
 }
 

@@ -6,7 +6,7 @@ import "fmt"
 var settingsActions = map[string]action{
 	"settings-try":   {op: "settings.try", show: true, input: settingsText},
 	"settings-apply": {op: "settings.apply", show: true, input: settingsText},
-	"user-policy":    {op: "policy.set", input: changedPolicies},
+	"user-policy":    {op: "policy.save", input: changedPolicies},
 	"withhold": {op: "imap.withhold", input: func(_ *call, f form) (any, error) {
 		return object{"account": f.text("account"), "client": f.text("client"), "capabilities": f.list("capabilities"), "undo": f.on("undo"), "strict": true}, nil
 	}},
@@ -21,7 +21,7 @@ func changedPolicies(c *call, f form) (any, error) {
 		return nil, err
 	}
 
-	var changed series
+	var changed []object
 	for _, p := range now {
 		if value := f.text(p.Name); f.Has(p.Name) && value != p.Value {
 			changed = append(changed, object{"name": p.Name, "value": value, "force": value == ""}) // an optional one may be emptied

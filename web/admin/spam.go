@@ -11,7 +11,7 @@ import (
 
 // spamActions are the forms for spam policies, training and test checks.
 var spamActions = map[string]action{
-	"spam-policy": {op: "spam.policy", subject: by("scope"), scoped: true, input: func(_ *call, f form) (any, error) {
+	"spam-policy": {op: "spam.policy", sure: "admin.sure-policy", deletes: filled("reset"), subject: by("scope"), scoped: true, input: func(_ *call, f form) (any, error) {
 		if f.on("reset") {
 			return object{"scope": f.text("scope"), "reset": true}, nil
 		}

@@ -17,7 +17,7 @@ var ssoActions = map[string]action{
 	"oauth-on":      {op: "sso.oauth.on", input: texts("issuer")},
 	"oauth-off":     {op: "sso.oauth.off", subject: by("issuer"), input: texts(), sure: "oauth.off-sure"},
 	"sso-unlink":    {op: "sso.unlink", subject: by("name"), input: named("name")},
-	"client-remove": {op: "sso.client.remove", subject: by("name"), input: named("name")},
+	"client-remove": {op: "sso.client.remove", sure: "admin.sure", subject: by("name"), input: named("name")},
 	"sso-remove": {op: "sso.remove", subject: by("domain"), input: texts("domain", "kind"),
 		sure: "sso.sure-remove"},
 	"sso-relink": {op: "sso.relink", subject: by("domain"), input: named("domain"),
@@ -34,7 +34,7 @@ var ssoActions = map[string]action{
 		input: func(_ *call, f form) (any, error) {
 			return object{"name": f.text("host"), "file": []byte(f.Get("credentials"))}, nil
 		}},
-	"source-remove": {op: "fetch.client.remove", subject: by("host"), input: named("host")},
+	"source-remove": {op: "fetch.client.remove", sure: "admin.sure", subject: by("host"), input: named("host")},
 	"client-add": {op: "sso.client.add", subject: by("name"), show: true,
 		input: func(_ *call, f form) (any, error) {
 			return object{"name": f.text("name"), "redirect_uris": strings.Fields(f.Get("uris")),

@@ -12,7 +12,7 @@ var verdictActions = map[string]action{
 	"sender-allow":  {op: "spam.sender.allow", subject: by("scope"), scoped: true, input: texts("scope", "sender")},
 	"sender-block":  {op: "spam.sender.block", subject: by("scope"), scoped: true, input: texts("scope", "sender")},
 	"sender-reject": {op: "spam.sender.reject", subject: by("scope"), scoped: true, input: texts("scope", "sender")},
-	"sender-unlist": {op: "spam.sender.remove", subject: by("scope"), scoped: true, input: texts("scope", "sender", "cause")},
+	"sender-unlist": {op: "spam.sender.remove", sure: "admin.sure", asksOf: "sender", subject: by("scope"), scoped: true, input: texts("scope", "sender", "cause")},
 	"held-release":  {op: "spam.held.release", narrowed: true, input: heldIDs},
 	"held-remove":   {op: "spam.held.remove", narrowed: true, input: heldIDs, sure: "admin.sure-held"},
 }

@@ -90,11 +90,30 @@ func (p *pages) act(w http.ResponseWriter, r *http.Request, v *web.Visit) error 
 	case action == "remove":
 		back = "/sites"
 	}
+	if question := questionOf(v, action, r.PostForm); question != "" {
+		if sure, err := p.shell.Confirm(w, r, v, question, r.URL.RequestURI()); !sure {
+			return err
+		}
+	}
+
 	in["name"] = name
 	var o outcome
 	ctx := opening.FromPage(r.Context(), v.Account.Address, r.PostForm)
 	err := p.backend.Operate(ctx, v.Account, "site."+action, in, &o)
 	return p.conclude(w, r, v, back, o, err)
+}
+
+// questionOf returns what to ask before an action that deletes something, or else "".
+func questionOf(v *web.Visit, action string, form url.Values) string {
+	switch {
+	case action == "set" && form.Has("unset"):
+		return v.T("admin.sure", form.Get("unset"))
+	case action == "token.remove":
+		return v.T("admin.sure", form.Get("label"))
+	case action == "grant" && form.Get("role") == "":
+		return v.T("admin.sure-right", form.Get("account"))
+	}
+	return ""
 }
 
 // conclude redirects after an operation, or renders the page if there is an error, token or note

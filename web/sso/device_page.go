@@ -43,6 +43,9 @@ func (p *pages) revokeDevice(w http.ResponseWriter, r *http.Request, v *web.Visi
 	if d.ID == 0 {
 		return web.Refusal(storage.KindNotFound, "oauth.gone")
 	}
+	if sure, err := p.shell.Confirm(w, r, v, v.T("oauth.revoke-sure", d.Name), devicesPath); !sure {
+		return err
+	}
 	if err := p.remove(r, d, "oauth.device.revoke"); err != nil {
 		return err
 	}

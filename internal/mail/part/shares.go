@@ -75,7 +75,15 @@ func viewAccountShares(ctx context.Context, s *storage.Store, a storage.Account)
 	return items, nil
 }
 
+// removeAccountShare also ends the right to send as the account, which is granted with the share.
 func removeAccountShare(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) error {
+	colleague, err := s.AccountByAddress(ctx, item.Name)
+	if err != nil {
+		return err
+	}
+	if err := s.SetMailDelegate(ctx, a.ID, colleague.ID, false); err != nil {
+		return err
+	}
 	return s.ShareAccount(ctx, a.ID, item.Name, "")
 }
 

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"trivet/internal/base/opening"
-	"trivet/internal/feature"
 	"trivet/internal/mail"
 	"trivet/node/control"
 	"trivet/node/journal"
@@ -127,7 +126,7 @@ func (p Accounts) share(ctx context.Context, a storage.Account, colleague, level
 
 	err := p.Mail.For(a).Share(ctx, grant)
 	if errors.Is(err, mail.ErrNoColleague) {
-		return control.Invalid(op, "%q is not another account here; see 'trivet account list'", colleague)
+		return errNoColleague(op, colleague)
 	}
 	if err == nil && grant.Delegate { // it is otherwise made at its first use
 		_, err = p.Calendars.For(a).InvitationCalendar(ctx)
@@ -150,7 +149,7 @@ func (p Accounts) shareFolder(ctx context.Context, a storage.Account, in AccessR
 	grant, _ := mail.GrantAt(in.Level, in.Colleague, box.ID)
 	err = p.Mail.For(a).Share(ctx, grant)
 	if errors.Is(err, mail.ErrNoColleague) {
-		return control.Invalid(op, "%q is not another account here; see 'trivet account list'", in.Colleague)
+		return errNoColleague(op, in.Colleague)
 	}
 	if err != nil {
 		return err
@@ -163,15 +162,6 @@ func (p Accounts) shareFolder(ctx context.Context, a storage.Account, in AccessR
 	return p.Store.Subscribe(ctx, colleague.ID, storage.OthersPrefix+a.Address+storage.Delimiter+box.Name, true)
 }
 
-// KeepAdministrator fails if an account is an administrator, and no other one can log in.
-func KeepAdministrator(ctx context.Context, s *storage.Store, a storage.Account) error {
-	if !a.Admin {
-		return nil
-	}
-
-	others, err := feature.Select("SELECT address FROM account WHERE admin AND NOT disabled AND id <> ?")(ctx, s, a)
-	if err != nil || len(others) > 0 {
-		return err
-	}
-	return control.Invalid("change "+a.Address, "this is the last administrator; appoint another one first")
+func errNoColleague(op, colleague string) error {
+	return control.Invalid(op, "%q is not another account here; see 'trivet account list'", colleague)
 }

@@ -23,7 +23,8 @@ var (
 		Summary: "Let a colleague read all of an account's mail, also organise it, or also send as the account and use its calendar"}
 	RevokeAccess = control.Spec[Colleague, View]{Name: "account.access.remove", Args: "ADDRESS COLLEAGUE",
 		Summary: "End a colleague's access to an account's mail, and the right to send as it"}
-	Offboard = control.Spec[OffboardRequest, Offboarded]{Name: "account.offboard", Args: "ADDRESS SUCCESSOR",
+	AddSharedMailbox = control.Spec[SharedMailbox, View]{Name: "account.shared.add"}
+	Offboard         = control.Spec[OffboardRequest, Offboarded]{Name: "account.offboard", Args: "ADDRESS SUCCESSOR",
 		Summary: "Lock a leaver's account, and pass mail, shared calendars, databases and sites to a successor"}
 )
 
@@ -44,8 +45,8 @@ func (p Accounts) Feature() feature.Part {
 	return feature.Part{
 		Name: "accounts",
 		Operations: control.Merge(RemoveEntry.Bind(p.removeEntry), GrantAccess.Bind(p.grantAccess),
-			RevokeAccess.Bind(p.revokeAccess), Offboard.Bind(p.offboard)),
-		Changes:  []string{RemoveEntry.Name, GrantAccess.Name, RevokeAccess.Name, Offboard.Name},
+			RevokeAccess.Bind(p.revokeAccess), AddSharedMailbox.Bind(p.addSharedMailbox), Offboard.Bind(p.offboard)),
+		Changes:  []string{RemoveEntry.Name, GrantAccess.Name, RevokeAccess.Name, AddSharedMailbox.Name, Offboard.Name},
 		Pages:    p.mount,
 		Findings: p.checks(),
 		Jobs:     p.jobs,

@@ -40,6 +40,7 @@ type listView struct {
 	MayAdd     bool   // the login is recent enough to make a token
 	Token      string // a new one, which is shown once
 	Problem    string
+	refusal    error // that Problem describes, if there is one
 	Revoked    bool
 	Reused     string // the program that was lately revoked for using a token twice
 	ReusedAt   time.Time
@@ -91,7 +92,7 @@ func (p listPage) render(w http.ResponseWriter, r *http.Request, v *web.Visit, d
 		data.Assistants = append(data.Assistants, Details{a, calls})
 	}
 
-	view := web.View{Title: "assistant.title", Page: p.page, Data: data}
+	view := web.View{Title: "assistant.title", Page: p.page, Data: data, Refusal: data.refusal}
 	if data.Problem != "" {
 		view.Status = http.StatusBadRequest
 	}
@@ -105,7 +106,7 @@ func (p listPage) refuse(w http.ResponseWriter, r *http.Request, v *web.Visit, e
 	}
 
 	summary, more := v.Wrong(err)
-	return p.render(w, r, v, listView{Problem: summary + " " + more})
+	return p.render(w, r, v, listView{Problem: summary + " " + more, refusal: err})
 }
 
 func (p listPage) makeToken(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
@@ -129,6 +130,10 @@ func (p listPage) makeToken(w http.ResponseWriter, r *http.Request, v *web.Visit
 }
 
 func (p listPage) revoke(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+	if sure, err := p.shell.Confirm(w, r, v, v.T("oauth.revoke-sure", r.PostFormValue("name")), path); !sure {
+		return err
+	}
+
 	done, err := p.remove(r.Context(), Ref{v.Account.Address, r.PostFormValue("id")})
 	if err != nil {
 		return err

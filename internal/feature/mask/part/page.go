@@ -36,7 +36,7 @@ func (m masks) mount(shell *web.Shell) error {
 	p := page{m, shell, shell.LazyPage(templates, "templates/masks.html")}
 	shell.AddSettings(sidebar.Mail, sidebar.Link{Path: path, Label: "mask.title"})
 
-	user := web.Access{Role: web.User}
+	user := web.Access{Role: web.User, Edits: true}
 	shell.Mount("GET "+path, user, func(w http.ResponseWriter, r *http.Request, v *web.Visit) error { return p.render(w, r, v, nil) })
 	shell.Mount("POST "+path, user, p.create)
 	shell.Mount("POST "+path+"/change", user, p.change)
@@ -54,7 +54,7 @@ func (p page) render(w http.ResponseWriter, r *http.Request, v *web.Visit, refus
 		data.New = made
 	}
 
-	shown := web.View{Title: "mask.title", Page: p.template, Data: data}
+	shown := web.View{Title: "mask.title", Page: p.template, Data: data, Refusal: refusal}
 	if refusal != nil {
 		summary, more := v.Wrong(refusal)
 		data.Problem, shown.Status = summary+" "+more, web.StatusOf(refusal)
@@ -80,6 +80,9 @@ func (p page) change(w http.ResponseWriter, r *http.Request, v *web.Visit) error
 	case mask.Owner != v.Account.Address:
 		return web.ErrNotFound
 	case do == "remove":
+		if sure, err := p.shell.Confirm(w, r, v, v.T("mask.remove-sure", mask.Address), path); !sure {
+			return err
+		}
 		err = p.Store.RemoveAlias(ctx, mask.Address)
 	case do == "on", do == "off":
 		err = p.Store.Masks.Set(ctx, mask.Address, nil, new(do == "off"))

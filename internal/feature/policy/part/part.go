@@ -13,6 +13,7 @@ import (
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/health"
+	"trivet/node/journal"
 )
 
 // The operations.
@@ -24,6 +25,9 @@ var (
 	Remove = control.Spec[control.Named, Policy]{Name: "policy.remove", Args: "NAME",
 		Summary: "Return a rule for users to its default"}
 )
+
+// setAll sets the values of a form together, or none of them.
+var setAll = control.Spec[[]Change, control.Nothing]{Name: "policy.save"}
 
 // Change is the request of [Set].
 type Change struct {
@@ -57,9 +61,9 @@ func Feature(members *cluster.Membership) feature.Part {
 	p := part{members}
 	return feature.Part{
 		Name:       "policies",
-		Operations: control.Merge(List.Bind(p.list), Set.Bind(p.set), Remove.Bind(p.remove)),
+		Operations: control.Merge(List.Bind(p.list), Set.Bind(p.set), setAll.Bind(p.setAll), Remove.Bind(p.remove)),
 		Reads:      []string{List.Name},
-		Changes:    []string{Set.Name, Remove.Name},
+		Changes:    []string{Set.Name, setAll.Name, Remove.Name},
 		Findings:   feature.Checks(health.Setup, p.findings),
 		None:       feature.Pages | feature.Jobs,
 	}
@@ -96,16 +100,40 @@ func (p part) survey(ctx context.Context) (all []Policy, nodes int, _ error) {
 }
 
 func (p part) set(ctx context.Context, in Change) (Policy, error) {
+	if err := in.check(); err != nil {
+		return Policy{}, err
+	}
+	return p.change(ctx, in)
+}
+
+func (p part) setAll(ctx context.Context, all []Change) (none control.Nothing, _ error) {
+	for _, in := range all {
+		if err := in.check(); err != nil {
+			return none, err
+		}
+	}
+	if err := p.store(ctx, all...); err != nil {
+		return none, err
+	}
+
+	for _, in := range all {
+		journal.New(p.Replica).NoteChange(journal.Actor(ctx), Set.Name, in.Name, nil)
+	}
+	return none, nil
+}
+
+// check refuses a value that is probably a mistake.
+func (in Change) check() error {
 	if in.Value == "" && !(in.Force && isOptional(in.Name)) {
-		return Policy{}, control.Invalid("set "+in.Name, "the value is empty; 'trivet policy remove' restores the default")
+		return control.Invalid("set "+in.Name, "the value is empty; 'trivet policy remove' restores the default")
 	}
 
 	var size config.Size
 	if in.Name == "max-message-size" && !in.Force && size.Set(in.Value) == nil && size < leastMessageSize {
-		return Policy{}, control.Invalid("set "+in.Name,
+		return control.Invalid("set "+in.Name,
 			"a limit of %d bytes would refuse most mail; write at least %s, with a unit, such as 25MiB", size, leastMessageSize)
 	}
-	return p.change(ctx, in)
+	return nil
 }
 
 // isOptional reports whether a policy has no value by default.
@@ -119,22 +147,29 @@ func (p part) remove(ctx context.Context, in control.Named) (Policy, error) {
 	return p.change(ctx, Change{Name: in.Name})
 }
 
-func (p part) change(ctx context.Context, in Change) (Policy, error) {
-	op := "set " + in.Name
-	value, err := policy.Canonical(in.Name, in.Value)
-	if err != nil {
-		return Policy{}, control.Invalid(op, "%v", err)
-	}
-
+// store makes all changes in one write. An empty value restores the default.
+func (p part) store(ctx context.Context, changes ...Change) error {
 	shared, err := policy.Load(ctx, p.Store, policy.Setting)
 	if err != nil {
-		return Policy{}, err
+		return err
 	}
-	shared[in.Name] = value
-	if value == "" {
-		delete(shared, in.Name)
+
+	for _, in := range changes {
+		value, err := policy.Canonical(in.Name, in.Value)
+		if err != nil {
+			return control.Invalid("set "+in.Name, "%v", err)
+		}
+
+		shared[in.Name] = value
+		if value == "" {
+			delete(shared, in.Name)
+		}
 	}
-	if err := p.SaveSetting(ctx, policy.Setting, shared); err != nil {
+	return p.SaveSetting(ctx, policy.Setting, shared)
+}
+
+func (p part) change(ctx context.Context, in Change) (Policy, error) {
+	if err := p.store(ctx, in); err != nil {
 		return Policy{}, err
 	}
 

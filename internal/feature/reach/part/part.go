@@ -35,8 +35,8 @@ func (p Reach) Feature() feature.Part {
 var reporting = []string{
 	"account.access.add", "account.access.remove", "account.add", "account.disable", "account.entry.remove",
 	"account.erase", "account.import", "account.lock", "account.offboard", "account.remove", "account.restore",
-	"account.set", "alias.add", "alias.import", "alias.remove", "alias.set", "domain.add", "domain.remove", "domain.restore",
-	"domain.set", "forward.set", "group.add", "group.remove", "group.set", "settings.apply", "sso.sync",
+	"account.set", "account.shared.add", "alias.add", "alias.import", "alias.remove", "alias.set", "domain.add", "domain.remove",
+	"domain.restore", "domain.set", "forward.set", "group.add", "group.remove", "group.set", "settings.apply", "sso.sync",
 }
 
 // Reporting makes an operation give its changes to [route.Collect], if it can have any. That never keeps

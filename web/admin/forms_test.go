@@ -1,0 +1,64 @@
+package admin
+
+import (
+	"io/fs"
+	"regexp"
+	"strings"
+	"testing"
+
+	"trivet/storage"
+)
+
+// A question that only a script asks is missing without JavaScript.
+func TestEveryDeletionAsksWithoutScript(t *testing.T) {
+	actions := allActions()
+	for name, act := range actions {
+		if regexp.MustCompile(`-(remove|drop|erase|forget|revoke|unlist|lift)$`).MatchString(name) && act.sure == "" {
+			t.Errorf("%s deletes without a question", name)
+		}
+	}
+
+	confirmed := regexp.MustCompile(`data-confirm="[^>]*>\{\{template "do" "([\w-]+)"|value="([\w-]+)" data-confirm`)
+	files, _ := fs.Glob(templates, "templates/*.html")
+	for _, file := range files {
+		text, _ := fs.ReadFile(templates, file)
+		for _, found := range confirmed.FindAllStringSubmatch(string(text), -1) {
+			if name := found[1] + found[2]; actions[name].sure == "" {
+				t.Errorf("%s: only the script asks before %s", file, name)
+			}
+		}
+	}
+}
+
+func TestRefusalKeepsWhatWasTyped(t *testing.T) {
+	b := newBench(t)
+	b.fail["account.offboard"] = &storage.Error{Kind: storage.KindNoQuorum}
+	b.fail["account.add"] = &storage.Error{Kind: storage.KindExists}
+
+	for _, c := range []struct {
+		user, path, want string
+		form             []string
+	}{
+		{"root", "/admin/accounts/ann@example.org", "Ann has left.</textarea>", []string{"do", "account-offboard", "sure", "1",
+			"address", "ann@example.org", "successor", "dora@example.org", "reply", "Ann has left."}},
+		{"root", "/admin/accounts", `name="admin" value="1" checked`, []string{"do", "account-add", "address", "a@example.org",
+			"admin", "1", "invite_to", "a@example.com"}},
+		{"dora", "/admin/addresses", "x@example.com</textarea>", []string{"do", "alias-add", "address", "a@example.net",
+			"targets", "x@example.com"}},
+	} {
+		status, page := b.as(c.user+"@example.org").post(c.path+"?done=account-name&about=earlier", c.form...)
+		if status < 400 || !strings.Contains(page, c.want) || strings.Contains(page, "notice ok") {
+			t.Errorf("%s: got %d, want a refusal with %s and no success in:\n%s", c.form[1], status, c.want, page)
+		}
+	}
+}
+
+func TestAliasOfAnotherDomainStopsARemoval(t *testing.T) {
+	b := newBench(t).as("dora@example.org")
+	b.answers["alias.dependent.list"] = `{"id":"p","aliases":[{"address":"info@example.net"}]}`
+
+	status, page := b.post("/admin/accounts/ann@example.org", "do", "account-remove", "address", "ann@example.org", "aliases", "p", "sure", "1")
+	if status != 403 || b.last("account.remove") != "" || strings.Contains(page, "info@example.net") {
+		t.Errorf("got %d and the removal %q, want 403, none, and a page that does not name the alias", status, b.last("account.remove"))
+	}
+}
