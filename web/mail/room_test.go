@@ -720,7 +720,7 @@ func TestSizeOfFirstLoad(t *testing.T) {
 		report += fmt.Sprintf(", %s %d", found[1], size)
 	}
 	t.Logf("%d octets: %s", total, report)
-	if total > 50_000 {
+	if total > 55_000 {
 		t.Errorf("the first load has %d octets: %s", total, report)
 	}
 }

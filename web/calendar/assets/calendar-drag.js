@@ -74,14 +74,17 @@ async function drop() {
 const move = (entry, by, stretch) => visit("/calendar/move" + entry.search,
   { body: new URLSearchParams({ etag: entry.dataset.etag, by, stretch }) });
 
-// moved is absent if it has left the view.
+const offers = new Map(); // the notice that undoes each entry's last move
+// moved is absent if it has left the view. Undo names the version that the move has made.
 function offerUndo(moved, by, stretch) {
-  const undo = document.createElement("button");
-  const toast = say(`${main.dataset.moved} ${moved?.title ?? ""}`, moved && undo, 15);
+  const undo = document.createElement("button"), entry = moved?.cloneNode();
   undo.textContent = main.dataset.undo;
+  const toast = say(`${main.dataset.moved} ${moved?.title ?? ""}`, moved && undo, 15);
+  offers.get(entry?.dataset.focus)?.remove();
+  offers.set(entry?.dataset.focus, toast);
   undo.onclick = () => {
     toast.remove();
-    move(moved, -by, -stretch);
+    move(entry, -by, -stretch);
   };
 }
 

@@ -10,7 +10,7 @@ import { close, currentRow, moveTo, planAdvance, position, reload } from "asset:
 /**
  * @typedef {{ids: string[], every?: string}} Target conversations, or all of the list `every`
  * @typedef {{text: string, undo: string[] | null}} Result
- * @typedef {{result: Promise<Result>, id: string, reading: boolean}} Move
+ * @typedef {{result: Promise<Result>, id: string, reading: boolean, until?: number}} Move
  */
 
 const moves = ["archive", "trash", "junk", "notjunk", "move", "snooze", "delete"];
@@ -99,15 +99,22 @@ async function announce(request, move) {
   $(".toast:not(:has(button))")?.remove();
   try {
     const result = await request;
-    const button = Object.assign(document.createElement("button"), { textContent: text("Undo") });
-    button.onclick = () => busy(null, undo(move));
-    if (move && result.undo && move === undoable.at(-1)) offer = say(result.text, button, 10);
+    if (move) move.until = Date.now() + 10_000;
+    if (move && result.undo && move === undoable.at(-1)) offerUndo(move, result.text);
     else if (latest === request) say(result.text, undefined, 10);
   } catch (error) {
     latest = undefined;
     say(/** @type {Error} */ (error).message, undefined, 20);
   }
   refresh();
+}
+
+/** Offers to undo a move for what is left of its time. @param {Move} move @param {string} done */
+function offerUndo(move, done) {
+  const button = Object.assign(document.createElement("button"), { textContent: text("Undo") });
+  button.onclick = () => busy(null, undo(move));
+  const seconds = ((move.until ?? 0) - Date.now()) / 1000;
+  if (seconds > 0) offer = say(done, button, seconds);
 }
 
 /**
@@ -163,6 +170,9 @@ export async function undo(last = undoable.at(-1)) {
   await announce(result);
   if (latest !== result || !(await reload())) return false;
   if (rowOf(last.id)) moveTo(rowOf(last.id), last.reading || position.reading);
+  const earlier = undoable.at(-1);
+  const done = await earlier?.result.catch(() => undefined);
+  if (earlier && done?.undo) offerUndo(earlier, done.text);
   return true;
 }
 
