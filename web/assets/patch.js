@@ -88,8 +88,7 @@ function reset(field) {
 function repeats(page, form) {
   /** @type {Field[]} */
   const theirs = all(page, "input, textarea, select");
-  /** @type {Field[]} */
-  const typed = all(form, "input, textarea").filter(isChanged);
+  const typed = /** @type {any[]} */ ([...form.elements]).filter(isChanged);
   return (
     typed.length > 0 &&
     typed.every(({ name, value }) => theirs.some((f) => f.name === name && f.value === value))
@@ -120,6 +119,13 @@ export class Patch {
     const [held, sender] = [form.hasAttribute("data-hold"), form === this.cause.form];
     const atRisk = isTyped(form) && (refused || !sender);
     if (!held && !atRisk && !(sender && refused)) return;
+
+    // A form cannot stay whole if its fields stand elsewhere in the page.
+    const scattered = [...form.elements].some((field) => !form.contains(field) && isChanged(field));
+    if (scattered && !held) {
+      this.loses ||= !repeats(this.next, form);
+      return;
+    }
 
     // An event or a refusal does not lead to another object, whatever has become of the form's key.
     const sameObject = (quiet && held) || (sender && refused);

@@ -20,6 +20,8 @@ let undoable = [];
 let latest;
 /** The notice that offers to undo the latest move. @type {HTMLElement | undefined} */
 let offer;
+/** Whether no other form has been sent since the latest move. */
+let movedLast = false;
 
 /**
  * Returns what a control acts on: its row, the open conversation or the selected rows. Without a
@@ -140,6 +142,7 @@ export function act(fields, target) {
   const earlier = [confirmed(every ? undefined : ids), verb === "unread" && position.loading];
   const result = Promise.all(earlier).then(() => post(body));
   const move = moves.includes(verb) && { result, id: ids[0], reading: position.reading };
+  movedLast ||= !!move;
   if (move) undoable = [...undoable.slice(-99), move];
   announce(result, move || undefined);
   show(verb, ids, result);
@@ -159,8 +162,11 @@ function show(verb, ids, result) {
   else if (verb === "unread" && ids.includes(id)) close();
 }
 
+/** Undoes the latest move, or whatever else was done after it. */
+export const undoLast = () => (movedLast ? undo() : $$(".toast button").at(-1)?.click());
+
 /** Takes a move back, and returns to its conversation. */
-export async function undo(last = undoable.at(-1)) {
+async function undo(last = undoable.at(-1)) {
   undoable = undoable.filter((move) => move !== last);
   offer?.remove();
   const names = (await last?.result.catch(() => {}))?.undo;
@@ -185,7 +191,10 @@ export function press(button, target) {
 // This listener runs before that of app.js.
 document.addEventListener("submit", (e) => {
   const button = /** @type {HTMLButtonElement} */ (e.submitter);
-  if (!button?.closest("#mails, .reader .acts")) return;
+  if (!button?.closest("#mails, .reader .acts")) {
+    movedLast = false;
+    return;
+  }
   e.preventDefault();
   button.closest("details")?.removeAttribute("open");
   $("#more-actions:popover-open")?.hidePopover();

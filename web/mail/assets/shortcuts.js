@@ -6,7 +6,7 @@ import { busy, say, unfinished } from "asset:app.js";
 import { $, $$, text } from "asset:mail.js";
 import { boxOf } from "asset:multiselect.js";
 import { close, currentRow, moveTo, position, step } from "asset:navigation.js";
-import { act, press, starsOf, targetOf, toolbarOf, undo } from "asset:organize.js";
+import { act, press, starsOf, targetOf, toolbarOf, undoLast } from "asset:organize.js";
 import { pick } from "asset:picker.js";
 
 /** @typedef {{key: string, shiftKey?: boolean, ctrlKey?: boolean, metaKey?: boolean}} Key */
@@ -33,7 +33,7 @@ const shortcuts = {
   v: () => pick("v"),
   l: () => pick("l"),
   b: () => pick("b"),
-  z: () => ($(".toast button") ? $$(".toast button").at(-1).click() : undo()),
+  z: undoLast,
   c: () => write($("#compose")).then(awaitPause),
   r: () => answer("r").then(awaitPause),
   a: () => answer("a").then(awaitPause),
