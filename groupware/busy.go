@@ -28,6 +28,11 @@ type Period struct {
 // FreeBusy returns a person's busy periods in order. It fails with KindNotFound unless the person
 // is in the user's domain or shares a calendar with the user.
 func (u *User) FreeBusy(ctx context.Context, address string, from, to time.Time) ([]Period, error) {
+	return u.FreeBusyBeside(ctx, address, "", from, to)
+}
+
+// FreeBusyBeside is like [User.FreeBusy] without the event that has a UID, for planning that event.
+func (u *User) FreeBusyBeside(ctx context.Context, address, uid string, from, to time.Time) ([]Period, error) {
 	a, err := u.acquaintance(ctx, address)
 	if err != nil {
 		return nil, err
@@ -36,7 +41,7 @@ func (u *User) FreeBusy(ctx context.Context, address string, from, to time.Time)
 	if err != nil {
 		return nil, err
 	}
-	return u.service.newPeople(ctx).busy(calendars, from, to, "")
+	return u.service.newPeople(ctx).busy(calendars, from, to, uid)
 }
 
 // Busy returns the busy time of one calendar.

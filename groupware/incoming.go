@@ -107,7 +107,7 @@ func (t *transaction) takeMail(record collection.Mail) (collection.Outcome, erro
 	case m.sender == "":
 		return collection.Unproved, nil
 	case m.method == itip.Reply: // outlook.com's replies have no ORGANIZER
-		if recorded, err := t.fromBooking(m); recorded || err != nil {
+		if recorded, err := t.isRecorded(m); recorded || err != nil {
 			return collection.Taken, err
 		}
 		return t.takeReply(account, m.object, m.sender)
@@ -156,10 +156,13 @@ func (t *transaction) readMail(record collection.Mail) (received, error) {
 	return receive(content, t.Identify(author))
 }
 
-// fromBooking reports whether a reply is the notice of a room here, whose answer the booking has itself recorded.
-// A person's reply always counts: their program may have copied the mark from the invitation.
-func (t *transaction) fromBooking(m received) (bool, error) {
+// isRecorded reports whether a reply only tells of an answer that a colleague's change, or the booking of a room here,
+// has itself recorded. A person's reply with the mark of an invitation counts: their program may have copied that.
+func (t *transaction) isRecorded(m received) (bool, error) {
 	sender := t.party(m.sender).account
+	if m.notice == noticeOfAnswer && sender.ID != 0 {
+		return true, nil
+	}
 	if m.notice != noticeToPeople || sender.ID == 0 {
 		return false, nil
 	}

@@ -21,7 +21,7 @@ func TestUndoAnswer(t *testing.T) {
 		"ATTENDEE:mailto:bob@example.org")
 	asked, mails := f.copyOf(f.bob), len(f.sent)
 	declined := func() bool { return bytes.Contains(f.copyOf(f.ann).Data, []byte("DECLINED")) }
-	done, err := f.bob.AnswerUndoably(f.ctx, Parsed(asked), calendar.Declined, nil)
+	done, err := f.bob.AnswerUndoably(f.ctx, Parsed(asked), calendar.Declined, func(*calendar.Calendar) error { return nil })
 	f.Must(err)
 	recalled, sent := func() error { return nil }, func() error { return errors.New("sent") }
 	if f.ann.UndoAnswer(f.ctx, done, recalled) == nil ||

@@ -1,11 +1,14 @@
 package groupware
 
 import (
+	"cmp"
+	"maps"
 	"net/mail"
 	"slices"
 
 	"trivet/format/itip"
 	"trivet/internal/mail/compose"
+	"trivet/internal/mail/readers"
 	"trivet/storage"
 )
 
@@ -19,6 +22,7 @@ const noticeField = "X-TRIVET-NOTICE"
 const (
 	noticeToPeople = "TRUE"
 	noticeToGroup  = "GROUP"
+	noticeOfAnswer = "ANSWER" // no invitation has it, so no client copies it into a reply
 )
 
 // Message is mail that scheduling sends in a user's name.
@@ -31,8 +35,24 @@ type Message struct {
 	FollowsUp bool
 }
 
-// mail adds a scheduling message (RFC 6047) to the transaction.
+// mail adds a scheduling message (RFC 6047) to the transaction, once for each language of its recipients.
 func (t *transaction) mail(envelope Message, c itip.Mail) error {
+	byReader, err := readers.ByLanguage(t.ctx, t.cfg.Store, envelope.Account.ID, envelope.To)
+	if err != nil {
+		return err
+	}
+
+	for _, reader := range slices.Sorted(maps.Keys(byReader)) {
+		envelope.To = byReader[reader]
+		if err := t.mailFor(reader, envelope, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mailFor adds a message in the language of the account reader.
+func (t *transaction) mailFor(reader int64, envelope Message, c itip.Mail) error {
 	a, from := envelope.Account, envelope.From
 	switch to, err := t.cfg.Store.Resolve(t.ctx, from); {
 	case err != nil && storage.KindOf(err) != storage.KindInvalid:
@@ -43,12 +63,12 @@ func (t *transaction) mail(envelope Message, c itip.Mail) error {
 		from = a.Address
 	}
 	c.DescribeZones()
-	subject, text := t.describe(a, c)
+	subject, text := t.describe(reader, c)
 	m := compose.Message{
 		From: mail.Address{Name: a.Name, Address: from}, Subject: subject, Date: t.Now,
 		Body: compose.Alternative(compose.Text(text), compose.Calendar(c.Method(), c.Bytes())),
 	}
-	if c.Text(noticeField) == noticeToPeople {
+	if mark := c.Text(noticeField); mark == noticeToPeople || mark == noticeOfAnswer {
 		m.AutoSubmitted = "auto-generated"
 	}
 	for some := range slices.Chunk(envelope.To, recipientsPerMessage) {
@@ -81,7 +101,7 @@ func (t *transaction) notify(a storage.Account, from string, to []string, c itip
 		return
 	}
 	c.Calendar = c.Clone()
-	c.Set(noticeField, noticeToPeople)
+	c.Set(noticeField, cmp.Or(c.Text(noticeField), noticeToPeople))
 	first := len(t.change.Mail)
 	if err := t.mail(Message{Account: a, From: from, To: to}, c); err != nil {
 		t.cfg.Logger.Warn("cannot notify local attendees", "organizer", a.Address, "error", err)

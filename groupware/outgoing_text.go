@@ -8,16 +8,15 @@ import (
 
 	"trivet/format/calendar"
 	"trivet/format/itip"
-	"trivet/storage"
 )
 
-// describe returns the subject and text of a message, in its sender's language.
-func (t *transaction) describe(a storage.Account, c itip.Mail) (subject, text string) {
+// describe returns the subject and text of a message, in the language of the account reader.
+func (t *transaction) describe(reader int64, c itip.Mail) (subject, text string) {
 	label := func(key string) string {
 		if t.cfg.Translate == nil {
 			return ""
 		}
-		return t.cfg.Translate(t.ctx, a.ID, key) + ": "
+		return t.cfg.Translate(t.ctx, reader, key) + ": "
 	}
 	e, old := c.Main(), c.Before
 	subject = label(verb(c)) + title(e.Text("SUMMARY"))
@@ -35,7 +34,7 @@ func (t *transaction) describe(a storage.Account, c itip.Mail) (subject, text st
 	}
 	add("meeting.title", func(e calendar.Event) string { return title(e.Text("SUMMARY")) }, false)
 	add("meeting.when", t.period, true)
-	add("meeting.repeats", func(e calendar.Event) string { return t.repetition(a, e) }, true)
+	add("meeting.repeats", func(e calendar.Event) string { return t.repetition(reader, e) }, true)
 	add("meeting.where", func(e calendar.Event) string { return e.Text("LOCATION") }, true)
 	notes := e.Text("DESCRIPTION")
 	if old.Exists() && old.Text("DESCRIPTION") != notes {
@@ -87,12 +86,12 @@ func (t *transaction) period(e calendar.Event) string {
 }
 
 // repetition summarises an event's rule, such as "Weekly, Mon, Wed, Until 2030-06-30".
-func (t *transaction) repetition(a storage.Account, e calendar.Event) string {
+func (t *transaction) repetition(reader int64, e calendar.Event) string {
 	rule, repeats := e.Rule()
 	if !repeats || t.cfg.Translate == nil {
 		return ""
 	}
-	word := func(key string) string { return t.cfg.Translate(t.ctx, a.ID, key) }
+	word := func(key string) string { return t.cfg.Translate(t.ctx, reader, key) }
 	text := word("calendar.repeat-custom")
 	if key := frequencies[rule.Frequency.String()]; key != "" {
 		text = word(key)
@@ -105,12 +104,37 @@ func (t *transaction) repetition(a storage.Account, e calendar.Event) string {
 			text += ", " + names[d.Weekday]
 		}
 	}
-	if end, ends := rule.End(); ends {
+	if end, ends := LastDay(e, calendar.Location(e.Start().TZID)); ends {
 		text += ", " + word("calendar.until") + " " + end.Format(time.DateOnly)
 	} else if rule.Count > 0 {
 		text += ", " + strconv.Itoa(rule.Count) + "×"
 	}
 	return text
+}
+
+// LastDay returns the last date in a zone, by default UTC, on which UNTIL lets an instance of a series begin. A series
+// that was cut before Tuesday at 9:00 has an UNTIL of Tuesday at 8:59, and Monday as its last day.
+func LastDay(master calendar.Event, zone *time.Location) (_ time.Time, ends bool) {
+	rule, _ := master.Rule()
+	end, ends := rule.End()
+	start := master.Start()
+	if !ends || start.Date {
+		return end, ends
+	}
+
+	first := start.Wall
+	if zone = cmp.Or(zone, time.UTC); strings.HasSuffix(rule.Until, "Z") {
+		first, end = start.In(zone), end.In(zone)
+	}
+	return LastStart(first, end), true
+}
+
+// LastStart returns the last day up to until that has the time of day of first. Both must be in one zone.
+func LastStart(first, until time.Time) time.Time {
+	if until.Format(time.TimeOnly) < first.Format(time.TimeOnly) {
+		return until.AddDate(0, 0, -1)
+	}
+	return until
 }
 
 // frequencies has the translation keys of the common frequencies.

@@ -29,8 +29,14 @@ func (t *transaction) reply(attendee storage.Account, before, after *calendar.Ca
 	if organizer.account.ID != 0 {
 		// The log orders these answers; the nodes' clocks may differ.
 		outcome, err := t.takeReply(organizer.account, unstamped(answer), attendee.Address)
-		if err != nil || outcome == collection.Taken {
+		if err != nil {
 			return err
+		}
+		if outcome == collection.Taken && t.isOver(cmp.Or(after, before)) {
+			return nil
+		}
+		if outcome == collection.Taken {
+			return t.tellOfDecline(attendee, organizer, answer)
 		}
 	}
 	if !organizer.reachable || t.isOver(cmp.Or(after, before)) {
@@ -42,6 +48,22 @@ func (t *transaction) reply(attendee storage.Account, before, after *calendar.Ca
 	}
 	return t.mail(Message{Account: attendee, From: answer.Main().Attendees()[0].Address(), To: []string{address}},
 		itip.Mail{Calendar: answer})
+}
+
+// tellOfDecline mails a local organizer an answer that their event already has, if it declines a date.
+func (t *transaction) tellOfDecline(attendee storage.Account, organizer party, answer *calendar.Calendar) error {
+	declines := func(e calendar.Event) bool { return e.Attendees()[0].Status() == calendar.Declined }
+	if !slices.ContainsFunc(answer.Events(), declines) || !organizer.reachable || t.silent {
+		return nil
+	}
+
+	answer.DescribeZones()
+	answer.Set(noticeField, noticeOfAnswer)
+	if t.postReply != nil {
+		return t.postReply(answer)
+	}
+	t.notify(attendee, answer.Main().Attendees()[0].Address(), []string{organizer.account.Address}, itip.Mail{Calendar: answer})
+	return nil
 }
 
 // unknownToOrganizer reports whether somebody is in a group that another server has invited, and has not answered.

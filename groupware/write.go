@@ -220,6 +220,34 @@ func (u *User) Versions(ctx context.Context, id int64) ([]collection.Version, er
 	return u.store.Versions(ctx, id)
 }
 
+// Former returns the earlier version of an object that had an ETag, for somebody who may write it again.
+func (u *User) Former(ctx context.Context, id int64, name, etag string) (Object, error) {
+	c, err := u.need(ctx, id, collection.Write)
+	if err != nil {
+		return Object{}, err
+	}
+	versions, err := u.store.Versions(ctx, id)
+	if err != nil {
+		return Object{}, err
+	}
+
+	for _, v := range slices.DeleteFunc(versions, func(v collection.Version) bool { return v.Name != name }) {
+		o := Object{Name: name, ETag: etag}
+		if _, o.Data, err = u.store.Version(ctx, id, v.ID); err != nil {
+			return Object{}, err
+		}
+		if collection.ETag(o.Data) != etag {
+			continue
+		}
+
+		t := transaction{people: u.service.newPeople(ctx)}
+		if o.Summary, err = t.summarize(c, o.Data); err != nil || !c.Conceals(o) {
+			return o, err
+		}
+	}
+	return Object{}, notFound("former version")
+}
+
 // Revert restores an earlier version by saving it with [User.Put].
 func (u *User) Revert(ctx context.Context, id, version int64) error {
 	if _, err := u.need(ctx, id, collection.Own); err != nil {

@@ -3,6 +3,8 @@ package web
 import (
 	"io/fs"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -170,6 +172,22 @@ func TestChoiceOfLanguage(t *testing.T) {
 		_, body := ts.do("GET", "/login", nil, "Cookie", languageCookie+"="+r.Cookies()[0].Value)
 		if !strings.Contains(body, `<html lang="`+step[1]+`" dir="ltr"`) {
 			t.Errorf("after choosing %s: %.100s, want the language %s", step[0], body, step[1])
+		}
+	}
+}
+
+func TestLoginKeepsTheAccountsLanguage(t *testing.T) {
+	store := &fakeStore{}
+	s := &Shell{store: store}
+	for _, c := range []struct{ browser, chosen, want string }{{"fr", "", "fr"}, {"de", "", "fr"}, {"de", "es", "es"}} {
+		r := httptest.NewRequest("POST", "/login", nil)
+		r.Header.Set("Accept-Language", c.browser)
+		if c.chosen != "" {
+			r.AddCookie(&http.Cookie{Name: languageCookie, Value: c.chosen})
+		}
+
+		if s.learnLanguage(r, 1); store.language != c.want {
+			t.Errorf("%+v: got %s", c, store.language)
 		}
 	}
 }

@@ -10,9 +10,18 @@ import (
 	"trivet/internal/mail/notice"
 )
 
-// PreferenceLanguage names the preference that stores the language of an account's browser. Mail
+// PreferenceLanguage names the preference that stores the language that an account has chosen, or first used. Mail
 // that the server writes to the account uses that language.
 const PreferenceLanguage = notice.LanguagePreference
+
+// learnLanguage stores the language of a login if the user has chosen it, or if none is known yet. One login on a
+// borrowed phone must not change the mail that the server writes.
+func (s *Shell) learnLanguage(r *http.Request, account int64) {
+	known, err := s.store.Preferences(r.Context(), account)
+	if _, notChosen := r.Cookie(languageCookie); notChosen == nil || err == nil && known[PreferenceLanguage] == "" {
+		s.saveLanguage(r.Context(), account, languageOfRequest(r))
+	}
+}
 
 // saveLanguage stores the language in which the server writes to an account. A failure is only logged.
 func (s *Shell) saveLanguage(ctx context.Context, account int64, language string) {

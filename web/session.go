@@ -176,7 +176,7 @@ func (s *Shell) startSession(w http.ResponseWriter, r *http.Request, who auth.Id
 
 	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Value: base64.RawURLEncoding.EncodeToString(secret), Path: "/",
 		MaxAge: int(SessionLife.Seconds()), Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteLaxMode})
-	s.saveLanguage(r.Context(), who.AccountID, languageOfRequest(r))
+	s.learnLanguage(r, who.AccountID)
 	return nil
 }
 

@@ -128,7 +128,7 @@ func (s *Sender) Run(ctx context.Context, receiving smtp.Config) {
 	q.Run(ctx)
 }
 
-// languageOf returns the language in which an account last used the web pages, or "" if that is
+// languageOf returns the language of an account's web pages, or "" if that is
 // unknown.
 func (s *Sender) languageOf(ctx context.Context, account int64) string {
 	preferences, err := s.Store.Preferences(ctx, account)

@@ -43,6 +43,7 @@ type invitation struct {
 	// describe sets the rest.
 	When      string
 	Repeats   string
+	LastDay   string // of a series that ends on a date
 	Month     string
 	Day       int
 	CanAnswer bool
@@ -177,6 +178,10 @@ func (i *invitation) describe(v *web.Visit, own service.Identities) {
 	}
 	start, end := local(i.Start), local(i.End)
 	i.Repeats = repetition(v, i.Rule, start.Weekday()-i.Start.Weekday())
+	if !i.Rule.Until.IsZero() {
+		last := groupware.LastStart(start, local(i.Rule.Until))
+		i.LastDay = v.T("date.date", last.Day(), strings.Fields(v.T("date.months"))[last.Month()-1], last.Year())
+	}
 	i.Month, i.Day = strings.Fields(v.T("date.months"))[start.Month()-1], start.Day()
 	day := func(t time.Time) string {
 		return strings.Fields(v.T("date.weekdays"))[t.Weekday()] + ", " +

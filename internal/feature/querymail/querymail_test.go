@@ -354,3 +354,22 @@ func TestScheduleContinuesAfterAClockAhead(t *testing.T) {
 	f.later(0, 2)
 	f.later(1, 3)
 }
+
+func TestEachColleagueGetsTheirLanguage(t *testing.T) {
+	f := newFixture(t)
+	f.Must(f.SetPreference(t.Context(), f.schedule.Account, "language", "de"))
+	f.Must(f.SetPreference(t.Context(), f.cy.ID, "language", "en"))
+	f.service.Language = func(_ context.Context, account int64) Language {
+		tag := map[bool]string{true: "en", false: "de"}[account == f.cy.ID]
+		return Language{tag, func(string, ...any) string { return "in " + tag }}
+	}
+
+	f.schedule.To = []string{f.bob.Address, f.cy.Address}
+	f.Must(f.service.RunNow(t.Context(), f.schedule))
+	for want, reader := range map[string]storage.Account{"in de": f.bob, "in en": f.cy} {
+		items := f.AllItems(f.Inbox(reader), storage.FieldPreview)
+		if len(items) != 1 || !strings.HasPrefix(items[0].Preview, want) {
+			t.Errorf("%s got %+v, want one message %s", reader.Address, items, want)
+		}
+	}
+}

@@ -29,12 +29,36 @@ const (
 // result is a sink that builds the table and the file.
 type result struct {
 	language Language
+	to       []string // the recipients who read that language
 	names    []string
 	table    [][]cell
 	count    int
 	warning  string
 	file     bytes.Buffer
 	csv      *sheet.Writer
+}
+
+// results is a sink that builds a result in several languages.
+type results []*result
+
+// Columns implements [storage.SQLSink].
+func (all results) Columns(columns []storage.SQLColumn) error {
+	for _, r := range all {
+		if err := r.Columns(columns); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Row implements [storage.SQLSink].
+func (all results) Row(values []storage.SQLValue) error {
+	for _, r := range all {
+		if err := r.Row(values); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 type cell struct {

@@ -6,12 +6,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"trivet/internal/base/tz"
 	"trivet/internal/feature/querymail/state"
+	"trivet/internal/mail/readers"
 	"trivet/internal/mail/submit"
 	"trivet/internal/storage/question"
 	"trivet/storage"
@@ -93,19 +95,27 @@ func (s *Service) send(ctx context.Context, in state.Schedule, run state.Run) er
 	if err != nil {
 		return err
 	}
-	r, err := s.result(ctx, in, query)
+	all, err := s.results(ctx, in, query)
 	if err != nil {
 		return err
 	}
+
 	var mail []storage.Delivery
-	run.Rows = r.count
-	if r.count > 0 || !in.IfRows {
-		if mail, err = s.prepare(ctx, in, r); err != nil {
+	defer func() {
+		for _, d := range mail {
+			d.Content.Close()
+		}
+	}()
+	for _, r := range all {
+		if run.Rows = r.count; r.count == 0 && in.IfRows {
+			continue
+		}
+
+		deliveries, err := s.prepare(ctx, in, r)
+		if err != nil {
 			return err
 		}
-	}
-	for _, d := range mail {
-		defer d.Content.Close()
+		mail = append(mail, deliveries...)
 	}
 	if err := s.Store.Schedules.Finish(ctx, run, mail); err != nil {
 		return err
@@ -116,7 +126,7 @@ func (s *Service) send(ctx context.Context, in state.Schedule, run state.Run) er
 }
 
 func (s *Service) prepare(ctx context.Context, in state.Schedule, r *result) ([]storage.Delivery, error) {
-	if len(in.To) == 0 {
+	if len(r.to) == 0 {
 		return nil, invalid("all recipients have been removed; name new ones")
 	}
 	text, err := r.message(in, s.Now())
@@ -124,19 +134,35 @@ func (s *Service) prepare(ctx context.Context, in state.Schedule, r *result) ([]
 	if err != nil || submitter == nil {
 		return nil, cmp.Or(err, error(submit.ErrStarting))
 	}
-	request.Message = bytes.NewReader(text)
+	request.To, request.Message = r.to, bytes.NewReader(text)
 	return submitter.Prepare(ctx, request)
 }
 
-// result returns the table and the file of a query.
-func (s *Service) result(ctx context.Context, in state.Schedule, query storage.TeamQuery) (*result, error) {
-	r, err := newResult(s.Language(ctx, in.Account))
+// results runs a query once, and returns its table and its file in each language of the recipients.
+func (s *Service) results(ctx context.Context, in state.Schedule, query storage.TeamQuery) (results, error) {
+	byReader, err := readers.ByLanguage(ctx, s.Store, in.Account, in.To)
 	if err != nil {
 		return nil, err
 	}
+	if len(byReader) == 0 {
+		byReader[in.Account] = nil
+	}
 
-	r.warning, err = s.ask(ctx, in, query, r)
-	return r, err
+	var all results
+	for _, reader := range slices.Sorted(maps.Keys(byReader)) {
+		r, err := newResult(s.Language(ctx, reader))
+		if err != nil {
+			return nil, err
+		}
+		r.to = byReader[reader]
+		all = append(all, r)
+	}
+
+	warning, err := s.ask(ctx, in, query, all)
+	for _, r := range all {
+		r.warning = warning
+	}
+	return all, err
 }
 
 // ask runs a query with the present rights of its owner. A query without a time zone gets the schedule's.

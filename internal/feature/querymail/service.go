@@ -104,6 +104,19 @@ func (s *Service) SetWithQuery(ctx context.Context, in state.Schedule, to QueryC
 	return warning, s.Store.Schedules.Set(ctx, in)
 }
 
+// Restore stores a schedule that was removed. Unlike Set it does not try the query, which may have failed before too.
+func (s *Service) Restore(ctx context.Context, in Schedule, paused bool) error {
+	if err := s.Set(ctx, in, "", true); err != nil || paused {
+		return err
+	}
+
+	stored, err := s.Get(ctx, in.Key)
+	if err != nil {
+		return err
+	}
+	return s.Resume(ctx, stored)
+}
+
 // Restored returns the schedules that a restore or a copy has paused.
 func (s *Service) Restored(ctx context.Context) ([]Schedule, error) {
 	all, err := s.Store.Schedules.List(ctx, 0)
@@ -157,7 +170,7 @@ func (s *Service) saved(ctx context.Context, k state.Key) (storage.TeamQuery, er
 
 // try returns the warning or the error that a run would have now.
 func (s *Service) try(ctx context.Context, in state.Schedule, query storage.TeamQuery) (warning string, _ error) {
-	r, err := s.result(ctx, in, query)
+	all, err := s.results(ctx, in, query)
 	if err != nil {
 		return "", explain(err)
 	}
@@ -165,7 +178,7 @@ func (s *Service) try(ctx context.Context, in state.Schedule, query storage.Team
 	if submitter == nil {
 		return "", explain(submit.ErrStarting)
 	}
-	return r.warning, explain(submitter.Check(ctx, envelope(in)))
+	return all[0].warning, explain(submitter.Check(ctx, envelope(in)))
 }
 
 func envelope(in state.Schedule) submit.Request {
