@@ -239,6 +239,10 @@ func TestAgendaByMouseAndKeyboard(t *testing.T) {
 	a.has("#save:enabled")
 	a.Do("save", browser.Click("#save"))
 	a.Until(`document.querySelector("header img.face").naturalWidth === 512`)
+	a.run(`document.querySelector("button[name=etag]").click()`)
+	a.Text("“Zoe” was deleted")
+	a.Follow("Undo")
+	a.Until(`document.querySelector("header img.face")?.naturalWidth === 512`)
 }
 
 func (a agenda) choosePhoto(side int) {
@@ -280,8 +284,8 @@ func (a agenda) editEvents() {
 	a.load("calendar", "ann", "week.ics") // a device is quicker
 	a.click("#save", "title", "Lost")
 	a.Text("changed elsewhere")
-	a.click("#save")
 	a.synced("ann", "calendar", "SUMMARY:Dentist", "!SUMMARY:Lost")
+	a.click("#save", "title", "Dentist")
 
 	a.Open(agendaWeek)
 	a.click(`[title^="Stand-up, Thu"]`)

@@ -4,9 +4,9 @@
 // shows or edits one object. The server does the layout with CSS classes, so pages work without
 // JavaScript; the script adds dragging and keyboard shortcuts, which post ordinary forms.
 //
-// An edit compares the submitted form with the form of the stored event and writes only the
-// differences, conditional on the ETag that was shown. Data that a device wrote and the form does
-// not cover is therefore preserved. Package groupware handles rights, validation and invitations.
+// An edit merges the submitted form with the form of the stored event ([collections.Merge]) and
+// writes only the differences. Data that a device wrote and the form does not cover is therefore
+// preserved. Other actions need the version that was shown. Package groupware handles rights, validation and invitations.
 //
 // A view places events by classes (calendar-grid.css), since no style may be inline, and shows a device's
 // colour as the nearest token (colors.css). The texts calendar.words-… are the vocabulary for parsing a

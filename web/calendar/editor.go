@@ -2,6 +2,7 @@ package calendar
 
 import (
 	"cmp"
+	"strings"
 
 	"trivet/groupware"
 	"trivet/storage/collection"
@@ -13,7 +14,7 @@ import (
 type editor struct {
 	opened
 	Form      form
-	ETag      string // of the version that the form began with
+	Shown     string // see [collections.Merge]
 	Into      collections.Shown
 	Slot      slot
 	Schedules []schedule
@@ -36,11 +37,12 @@ func (p *page) showEditor() error {
 	if err != nil || !o.Entry.Writable {
 		return cmp.Or(err, web.ErrNotFound)
 	}
-	p.Editor = &editor{opened: o, Form: p.formOf(o), ETag: o.Entry.ETag, Into: o.Entry.In}
-	if o.Entry.Name == "" {
-		if err := p.Editor.propose(p); err != nil {
-			return err
-		}
+	p.Editor = &editor{opened: o, Into: o.Entry.In}
+	if o.Entry.Name != "" {
+		p.Editor.Form = p.formOf(o)
+		p.Editor.Shown = p.merge(o, &p.Editor.Form).Shown()
+	} else if err := p.Editor.propose(p); err != nil {
+		return err
 	}
 	return p.render(p.loadSchedules(p.Editor))
 }
@@ -61,33 +63,85 @@ func (p *page) draft() []*entry {
 
 func (p *page) saveEvent() error {
 	o, err := p.open(collection.Events)
+	if collections.IsMissing(err) && p.Text("name") != "" {
+		return p.offerAsNew()
+	}
 	if err != nil {
 		return err
 	}
-	e := &editor{opened: o, Form: readForm(p.Request), ETag: p.Text("etag")}
-	e.Into, err = p.Find(cmp.Or(p.Text("into"), p.Text("in")), collection.Events)
-	if err != nil || !e.Offers(e.Into) {
-		return web.ErrNotFound
-	}
-	if o.Entry.Name == "" {
-		o.Entry.In = e.Into
-		if err := p.copyUnedited(o.event); err != nil {
-			return err
-		}
-	}
-	sent := e.Form
-	if o.Entry.Guest { // a guest cannot change the other fields
-		e.Form = p.formOf(o)
-		e.Form.Reminders, e.Form.Free = sent.Reminders, sent.Free
-	}
-	if p.Text("do") != "check" {
+
+	e := &editor{opened: o, Form: readForm(p.Request)}
+	if err = e.read(p); err == nil && p.Text("do") != "check" {
 		var at groupware.Place
 		if at, err = p.save(e); err == nil {
 			return p.Redirect(p.afterSaving(at), nil)
 		}
 	}
+
 	p.Editor = e
 	return p.render(cmp.Or(err, p.loadSchedules(e)))
+}
+
+// read completes a posted form with its calendar, and with what is stored.
+func (e *editor) read(p *page) (err error) {
+	if sent := e.Form; e.Entry.Guest { // a guest cannot change the other fields
+		e.Form = p.formOf(e.opened)
+		e.Form.Reminders, e.Form.Free = sent.Reminders, sent.Free
+	}
+	if e.Entry.Name != "" {
+		m := p.merge(e.opened, &e.Form)
+		e.Shown, err = m.Shown(), m.Err(p.Visit)
+	}
+
+	into, missing := p.Find(cmp.Or(p.Text("into"), p.Text("in")), collection.Events)
+	if missing != nil || !e.Offers(into) {
+		e.Into = e.Entry.In
+		return collections.Invalid("calendar.bad-calendar")
+	}
+
+	if e.Into = into; e.Entry.Name != "" {
+		return err
+	}
+	e.Entry.In = into
+	return p.copyUnedited(e.event)
+}
+
+// merge adds to a form what others have changed in its event since it was shown.
+func (p *page) merge(o opened, f *form) *collections.Merge {
+	m, stored := collections.NewMerge(p.Text("shown")), p.formOf(o)
+	conflict := func(label, text string) collections.Conflict {
+		return collections.Conflict{Label: "calendar." + label, Stored: text}
+	}
+
+	var leads []string
+	for _, r := range stored.Reminders {
+		leads = append(leads, r.Lead.In(p.Visit))
+	}
+
+	collections.MergeField(m, "title", stored.Title, &f.Title, conflict("summary", stored.Title))
+	collections.MergeField(m, "place", stored.Place, &f.Place, conflict("place", stored.Place))
+	collections.MergeField(m, "notes", stored.Notes, &f.Notes, conflict("notes", stored.Notes))
+	collections.MergeField(m, "guests", stored.Guests, &f.Guests, conflict("guests", stored.Guests))
+	collections.MergeField(m, "times", stored.Times, &f.Times, conflict("start", o.Entry.Period))
+	collections.MergeField(m, "repeat", stored.Repeat, &f.Repeat, conflict("repeat", stored.Repeat.describe(p.dates)))
+	collections.MergeField(m, "reminders", stored.Reminders, &f.Reminders, conflict("reminder", strings.Join(leads, ", ")))
+	collections.MergeField(m, "private", stored.Private, &f.Private, collections.Conflict{}) // two values cannot conflict
+	collections.MergeField(m, "free", stored.Free, &f.Free, collections.Conflict{})
+	return m
+}
+
+// offerAsNew shows the form of a deleted event or date as that of a new event.
+func (p *page) offerAsNew() error {
+	o, err := p.openNew(collection.Events)
+	if err != nil {
+		return err
+	}
+
+	p.Editor = &editor{opened: o, Form: readForm(p.Request), Into: o.Entry.In}
+	if p.Text("scope") == "one" {
+		p.Editor.Form.Repeat = repetition{}
+	}
+	return p.render(collections.ErrGone)
 }
 
 // save stores the form and moves the view to the event's date.

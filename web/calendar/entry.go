@@ -16,6 +16,7 @@ type entry struct {
 	groupware.Role
 	In                   collections.Shown
 	Name, Instance, ETag string
+	Version              string // like ETag, but the answers of guests do not change it
 	Title, Place, Period string
 	Key                  string // stays the same when the entry moves
 	Path, Remark         string
@@ -44,7 +45,7 @@ func (e *entry) Look() string {
 
 func (p *page) entryOf(in collections.Shown, o groupware.Occurrence) (*entry, error) {
 	role, err := p.role(in.Collection, o.Event)
-	e := entry{Role: role, In: in, Name: o.Object.Name, ETag: o.Object.ETag,
+	e := entry{Role: role, In: in, Name: o.Object.Name, ETag: o.Object.ETag, Version: o.Object.ScheduleTag,
 		Title: cmp.Or(excerpt(o.Event.Text("SUMMARY")), p.T("calendar.untitled")),
 		Place: excerpt(o.Event.Text("LOCATION")), Cancelled: o.Event.Cancelled(),
 		Writable: in.Writable() && !in.Conceals(o.Object)}

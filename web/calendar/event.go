@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/url"
 	"regexp"
-	"slices"
 	"time"
 
 	"trivet/format/calendar"
@@ -29,7 +28,20 @@ type opened struct {
 
 // open loads the instance named by the form fields in, name and at. Without a name it returns a new
 // object.
-func (p *page) open(kind collection.Kind) (opened, error) { return p.openBy(p.Form, kind) }
+func (p *page) open(kind collection.Kind) (o opened, err error) {
+	if o, err = p.openBy(p.Form, kind); err == nil {
+		p.chosen = o.Entry.Key
+	}
+	return o, err
+}
+
+// openNew returns a new object in the form's collection or, if that is gone, in the default one.
+func (p *page) openNew(kind collection.Kind) (opened, error) {
+	if o, err := p.openBy(url.Values{"in": {p.Text("in")}}, kind); err == nil {
+		return o, nil
+	}
+	return p.openBy(nil, kind)
+}
 
 func (p *page) openBy(fields url.Values, kind collection.Kind) (o opened, _ error) {
 	in, err := p.Find(fields.Get("in"), kind)
@@ -57,7 +69,6 @@ func (p *page) openBy(fields url.Values, kind collection.Kind) (o opened, _ erro
 		return o, web.ErrNotFound
 	}
 	o.Entry, err = p.entryOf(in, p.occurrence(stored, o.event))
-	p.chosen = o.Entry.Key
 	return o, err
 }
 
@@ -79,7 +90,15 @@ func (p *page) occurrence(o groupware.Object, e calendar.Event) groupware.Occurr
 // Series reports whether the instance belongs to a recurring series.
 func (o opened) Series() bool { return o.Entry.Instance != "" && o.object.Main().Repeats() }
 
-// put saves an object conditional on the form's ETag, and also rest, the second part of a split
+// ScopeText names a scope with the date at which it begins.
+func (p *page) ScopeText(scope string, e *entry) string {
+	return p.ShortDate(e.Start) + ": " + p.T("calendar.scope-"+scope)
+}
+
+// isAsShown reports whether an entry is still as the page with the form has shown it.
+func (p *page) isAsShown(e *entry) bool { return p.Text("etag") == e.Version }
+
+// put saves an object unless it has changed since it was opened, and also rest, the second part of a split
 // series, if it is not nil. It returns the name of the last object saved.
 func (p *page) put(e *entry, object, rest *calendar.Calendar) (name string, _ error) {
 	var edits []groupware.Edit
@@ -90,9 +109,6 @@ func (p *page) put(e *entry, object, rest *calendar.Calendar) (name string, _ er
 		}
 		name = cmp.Or(name, groupware.NewName(e.In.Kind))
 		edits = append(edits, groupware.Edit{Name: name, ETag: etag, Data: c.Bytes()})
-	}
-	if p.Text("etag") != e.ETag {
-		return "", collections.ErrChanged
 	}
 	add(e.Name, e.ETag, object)
 	if rest != nil {
@@ -114,7 +130,7 @@ func (p *page) adoptZone(c collections.Shown) error {
 }
 
 func (p *page) remove(e *entry) error {
-	return p.User.Delete(p.Context(), e.In.ID, e.Name, groupware.IfMatch(p.Text("etag")))
+	return p.User.Delete(p.Context(), e.In.ID, e.Name, groupware.IfMatch(e.ETag))
 }
 
 // details is the panel that shows an event.
@@ -143,11 +159,29 @@ func statusWord(status string) string {
 		calendar.Declined: "declined"}[status], "waiting")
 }
 
+// AnswersSeries reports whether an answer is proposed for the whole series. That is so only for a new invitation, and
+// not for a date that differs from the others.
+func (d *details) AnswersSeries() bool {
+	return d.Entry.Status == calendar.NeedsAction && !d.object.Index()[d.Entry.Instance].Exists()
+}
+
+// Told lists who is mailed when the event changes or is deleted.
+func (o opened) Told() string {
+	if o.Entry.Guest {
+		return typed(o.event.Organizer().Mailbox())
+	}
+	return guestsOf(o.event)
+}
+
 func (p *page) showEvent() error {
 	o, err := p.open(collection.Events)
 	if err != nil || o.Entry.Name == "" {
 		return cmp.Or(err, web.ErrNotFound)
 	}
+	return p.showDetails(o, nil)
+}
+
+func (p *page) showDetails(o opened, refused error) error {
 	if p.Text("date") == "" {
 		p.Date = o.Entry.firstDay()
 	}
@@ -156,7 +190,7 @@ func (p *page) showEvent() error {
 		Organizer: typed(o.event.Organizer().Mailbox()), Guests: o.event.Attendees(),
 		Place: linked(f.Place), Notes: linked(f.Notes + "\n" + o.event.Text("URL")),
 		Reminders: f.Reminders}
-	return p.render(nil)
+	return p.render(refused)
 }
 
 // run is a piece of text followed by an optional link.
@@ -174,64 +208,4 @@ func linked(text string) (runs []run) {
 		runs = append(runs, run{Text: rest})
 	}
 	return runs
-}
-
-func (p *page) answer() error {
-	o, err := p.open(collection.Events)
-	if err != nil {
-		return err
-	}
-	e, instance := o.Entry, ""
-	if p.Text("only") != "" {
-		instance = e.Instance
-	}
-	err = p.User.Answer(p.Context(), e.In.ID, e.Name, instance, p.Text("status"))
-	return p.Redirect(p.About("/event", e), err)
-}
-
-// moveEvent shifts one instance by the form's "by" minutes, and its end by a further "stretch".
-func (p *page) moveEvent() error {
-	o, err := p.open(collection.Events)
-	if err != nil || o.Entry.Name == "" || !o.Entry.Movable() {
-		return cmp.Or(err, web.ErrNotFound)
-	}
-	s, by := o.Entry.span, time.Duration(p.Number("by"))*time.Minute
-	s.Start, s.End = s.Start.Add(by), s.End.Add(by+time.Duration(p.Number("stretch"))*time.Minute)
-	if s.End.Before(s.Start) || s.AllDay && s.length() < day {
-		return collections.Invalid("calendar.bad-end")
-	}
-	e := o.object.Detach(o.Entry.Instance)
-	e.SetTimes(s.like(e.Start(), p.Zone))
-	name, err := p.put(o.Entry, o.object, nil)
-	if err != nil {
-		return err
-	}
-	return p.Redirect(p.afterSaving(groupware.Place{Collection: o.Entry.In.ID, Name: name}), nil)
-}
-
-func (p *page) deleteEvent() error {
-	o, err := p.open(collection.Events)
-	if err != nil {
-		return err
-	}
-	if o.drop(p.Text("scope")) {
-		_, err = p.put(o.Entry, o.object, nil)
-	} else {
-		err = p.remove(o.Entry)
-	}
-	return p.Redirect(p.To(""), err)
-}
-
-// drop deletes the instances of a scope, and reports whether the object is still needed.
-func (o opened) drop(scope string) bool {
-	switch id := o.Entry.Instance; {
-	case id == "" || scope == scopeAll:
-		return false
-	case scope == scopeFollowing:
-		return o.object.CutAt(id, groupware.NewUID()) != nil
-	default:
-		o.object.Exclude(id)
-		return slices.ContainsFunc(o.object.Events(),
-			func(e calendar.Event) bool { return e.ID != "" || e.Repeats() })
-	}
 }

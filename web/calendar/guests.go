@@ -161,7 +161,7 @@ func (p *page) loadSchedules(e *editor) error {
 		if i > maxSchedules {
 			break
 		}
-		periods, err := p.User.FreeBusy(p.Context(), who.Address,
+		periods, err := p.User.FreeBusyBeside(p.Context(), who.Address, e.event.Text("UID"),
 			moment(date, zone), moment(date.Add(day), zone))
 		row.Known = err == nil
 		if err != nil && storage.KindOf(err) != storage.KindNotFound {

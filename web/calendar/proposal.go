@@ -12,6 +12,7 @@ import (
 	"trivet/storage/collection"
 	"trivet/web"
 	"trivet/web/calendar/quick"
+	"trivet/web/collections"
 )
 
 // propose fills in the form of a new event from a line of text, another event, a message or a
@@ -121,6 +122,9 @@ func (p *page) copyUnedited(e calendar.Event) error {
 		return nil
 	}
 	o, err := p.original()
+	if collections.IsMissing(err) { // the form has all that was shown
+		return nil
+	}
 	if err == nil {
 		e.CopyFrom(o.event.Component, "URL", "ATTACH", "CATEGORIES", "COLOR", "CONFERENCE", "PRIORITY", "RESOURCES")
 	}

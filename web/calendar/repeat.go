@@ -8,6 +8,7 @@ import (
 
 	"trivet/format/calendar"
 	"trivet/format/recur"
+	"trivet/groupware"
 	"trivet/web/collections"
 )
 
@@ -63,12 +64,8 @@ func repetitionOf(master calendar.Event, zone *time.Location) repetition {
 	rule, _ := master.Rule()
 	start := master.Start()
 	r := repetition{Interval: max(1, rule.Interval), Count: rule.Count}
-	if end, ends := rule.End(); ends {
-		if strings.HasSuffix(rule.Until, "Z") && !start.Date {
-			first := wall(start.In(zone))
-			end = wall(end.In(zone)).Add(-first.Sub(first.Truncate(day)))
-		}
-		r.Until = end.Format(time.DateOnly)
+	if last, ends := groupware.LastDay(master, zone); ends {
+		r.Until = last.Format(time.DateOnly)
 	}
 	if rule.Frequency == recur.Weekly {
 		for _, d := range rule.Days {

@@ -17,7 +17,7 @@ const maxDone = 100 // the most recently completed tasks shown per list
 type task struct {
 	Entry                    *entry
 	Title, Notes, Date, Time string
-	ETag                     string
+	Shown                    string // see [collections.Merge]
 	Important, Done, Overdue bool
 	changed                  time.Time
 }
@@ -34,7 +34,7 @@ func isDone(e calendar.Event) bool {
 
 func (p *page) taskOf(entry *entry, e calendar.Event) task {
 	priority := e.Text("PRIORITY")
-	t := task{Entry: entry, ETag: entry.ETag, Title: collections.Line(e.Text("SUMMARY")),
+	t := task{Entry: entry, Title: collections.Line(e.Text("SUMMARY")),
 		Notes: e.Text("DESCRIPTION"), Done: isDone(e), Important: priority > "0" && priority < "5"}
 	if due := e.Time("DUE"); !due.IsZero() {
 		at := spanOf(due.In(p.Zone), due.In(p.Zone), due.Date).Start
@@ -99,46 +99,107 @@ func (p *page) showTask() error {
 		return err
 	}
 	p.Task = new(p.taskOf(o.Entry, o.event))
+	p.Task.merge(*p.Task, "")
 	return p.render(nil)
+}
+
+// merge adds to a task's form what others have changed since it was shown.
+func (t *task) merge(stored task, shown string) *collections.Merge {
+	m := collections.NewMerge(shown)
+	collections.MergeField(m, "title", stored.Title, &t.Title, collections.Conflict{Label: "calendar.summary", Stored: stored.Title})
+	collections.MergeField(m, "notes", stored.Notes, &t.Notes, collections.Conflict{Label: "calendar.notes", Stored: stored.Notes})
+	collections.MergeField(m, "date", stored.Date, &t.Date, collections.Conflict{Label: "calendar.task-due", Stored: stored.Date})
+	collections.MergeField(m, "time", stored.Time, &t.Time, collections.Conflict{Label: "calendar.task-due", Stored: stored.Time})
+	collections.MergeField(m, "important", stored.Important, &t.Important, collections.Conflict{}) // two values cannot conflict
+	collections.MergeField(m, "done", stored.Done, &t.Done, collections.Conflict{})
+	t.Shown = m.Shown()
+	return m
+}
+
+// read takes the fields of the task's form.
+func (t *task) read(p *page) {
+	t.Title, t.Notes = p.Text("title"), p.Text("notes")
+	t.Date, t.Time = p.Text("due-date"), p.Text("due-time")
+	t.Important, t.Done = p.Text("important") != "", p.Text("done") != ""
+}
+
+// readLine takes a title and a due time from a line. A line with other details becomes the title unchanged.
+func (t *task) readLine(p *page) {
+	line := p.readLine(p.Text("text"), p.Today)
+	t.Title = p.Text("text")
+	if (line.Dated || line.Timed) && line.Place+line.Repeat == "" && len(line.Guests) == 0 {
+		if line.Unclear == nil && line.End.Sub(line.Start) <= day {
+			t.Title = cmp.Or(line.Title, t.Title)
+		}
+		t.setDue(line.Start, line.Timed)
+	}
 }
 
 func (p *page) changeTask() error {
 	o, err := p.open(collection.Tasks)
+	if collections.IsMissing(err) {
+		return p.offerTaskAsNew()
+	}
 	if err != nil {
 		return err
 	}
-	old := p.taskOf(o.Entry, o.event)
-	t := old
-	t.ETag = p.Text("etag")
-	switch p.Text("do") {
-	case "delete":
-		return p.Redirect(p.To(""), p.remove(o.Entry))
-	case "tick":
-		t.Done = !t.Done
-	case "add":
-		line := p.readLine(p.Text("text"), p.Today)
-		// A task has only a title and a due time. A line with other details becomes the title
-		// unchanged.
-		t.Title = p.Text("text")
-		if (line.Dated || line.Timed) && line.Place+line.Repeat == "" && len(line.Guests) == 0 {
-			if line.Unclear == nil && line.End.Sub(line.Start) <= day {
-				t.Title = cmp.Or(line.Title, t.Title)
-			}
-			t.setDue(line.Start, line.Timed)
-		}
-	default:
-		t.Title, t.Notes = p.Text("title"), p.Text("notes")
-		t.Date, t.Time = p.Text("due-date"), p.Text("due-time")
-		t.Important, t.Done = p.Text("important") != "", p.Text("done") != ""
-	}
-	if err = t.write(o.object, old, p.handlers.Now().In(p.Zone)); err == nil {
-		_, err = p.put(o.Entry, o.object, nil)
-	}
-	p.Task = &t
+
+	p.Task = new(p.taskOf(o.Entry, o.event))
+	next, err := p.actOnTask(o, p.Task)
 	if err != nil {
 		return p.render(err)
 	}
-	return p.Redirect(p.To(""), nil)
+	return p.Redirect(next, nil)
+}
+
+// actOnTask does what a form asks for, and returns the next page. It leaves in t the form to show after a refusal.
+func (p *page) actOnTask(o opened, t *task) (next string, _ error) {
+	old, do := *t, p.Text("do")
+	if do == "add" {
+		t.readLine(p)
+	} else if p.Form.Has("title") {
+		t.read(p)
+	}
+
+	conflict := t.merge(old, p.Text("shown")).Err(p.Visit)
+	switch {
+	case (do == "delete" || do == "tick") && !p.isAsShown(o.Entry):
+		return "", collections.ErrChanged
+	case do == "delete":
+		err := p.remove(o.Entry)
+		return p.withUndo(p.To(""), o.Entry, scopeAll), err
+	case do == "tick":
+		t.Done = !t.Done
+	case conflict != nil:
+		return "", conflict
+	}
+
+	if err := t.write(o.object, old, p.handlers.Now().In(p.Zone)); err != nil {
+		return "", err
+	}
+	_, err := p.put(o.Entry, o.object, nil)
+	return p.To(""), err
+}
+
+// offerTaskAsNew shows the form of a deleted task as that of a new one.
+func (p *page) offerTaskAsNew() error {
+	o, err := p.openNew(collection.Tasks)
+	if err != nil {
+		return err
+	}
+
+	t := &task{Entry: o.Entry}
+	switch p.Text("do") {
+	case "delete", "tick":
+		return p.render(errDeleted)
+	case "add":
+		t.readLine(p)
+	default:
+		t.read(p)
+	}
+
+	p.Task = t
+	return p.render(collections.ErrGone)
 }
 
 // write applies the fields that differ from old. now must be in the visitor's zone.

@@ -1,4 +1,4 @@
 // Package collections holds the code shared by the calendar and address book pages: colours, error
-// messages, and the settings pages that create, share, publish, subscribe to, import, export and
+// messages, merging, Undo, and the settings pages that create, share, publish, subscribe to, import, export and
 // restore collections. Package groupware checks all rights.
 package collections

@@ -124,6 +124,11 @@ func Invalid(key string, args ...any) error {
 	return web.Refusal(storage.KindInvalid, key, args...)
 }
 
+// IsMissing reports whether an error says that something does not exist.
+func IsMissing(err error) bool {
+	return err != nil && (errors.Is(err, web.ErrNotFound) || storage.KindOf(err) == storage.KindNotFound)
+}
+
 func worded(err error) error {
 	if errors.Is(err, groupware.ErrChanged) {
 		return ErrChanged

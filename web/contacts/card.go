@@ -19,6 +19,7 @@ type opened struct {
 	Summary *summary
 	Rows    [][]row
 	Groups  map[string]bool // membership, by the group's object name
+	Shown   string          // see [collections.Merge]
 	card    *contacts.Card
 }
 
@@ -32,12 +33,12 @@ func (p *page) read(name string) (groupware.Object, *contacts.Card, error) {
 	return o, card, cmp.Or(err, invalid)
 }
 
-func (p *page) open() error {
-	o, card, err := p.read(p.Form.Get("name"))
+func (p *page) open(name string) error {
+	o, card, err := p.read(name)
 	if err != nil {
 		return err
 	}
-	p.Card = &opened{summarize(o, card), rowsOf(card), map[string]bool{}, card}
+	p.Card = &opened{Summary: summarize(o, card), Rows: rowsOf(card), Groups: map[string]bool{}, card: card}
 	for _, g := range p.Groups {
 		p.Card.Groups[g.Name] = slices.Contains(g.Members, o.UID) || o.ID == 0 && g == p.Group
 	}
@@ -78,15 +79,18 @@ func (p *page) show() error {
 	if p.Form.Get("name") == "" {
 		return p.render("", nil)
 	}
-	if err := p.open(); err != nil {
+	if err := p.open(p.Form.Get("name")); err != nil {
 		return err
 	}
 	return p.render("card", nil)
 }
 
 func (p *page) showEditor() error {
-	if err := p.open(); err != nil {
+	if err := p.open(p.Form.Get("name")); err != nil {
 		return err
+	}
+	if o := p.Card; o.Summary.Name != "" {
+		o.merge(collections.NewMerge(""), o.Rows, o.Groups)
 	}
 	return p.render("editor", nil)
 }
@@ -100,13 +104,48 @@ func (p *page) download() error {
 	return err
 }
 
+// sent returns the rows of a posted form. If others have removed properties, the card first gets empty rows for theirs.
+func (o *opened) sent(text func(name string) string) (all [][]row) {
+	for f, rows := range o.Rows {
+		for i := len(rows); i < maxRows; i++ {
+			rows = append(rows, fields[f].row(i, nil))
+			if rows[i].sent(text).Text() != "" {
+				o.Rows[f] = rows
+			}
+		}
+
+		var sent []row
+		for _, r := range o.Rows[f] {
+			sent = append(sent, r.sent(text))
+		}
+		all = append(all, sent)
+	}
+	return all
+}
+
+// merge adds to the rows and groups of a form what others have changed since it was shown.
+func (o *opened) merge(m *collections.Merge, rows [][]row, groups map[string]bool) {
+	for f := range rows {
+		for i := range rows[f] {
+			rows[f][i].merge(m, o.Rows[f][i])
+		}
+	}
+
+	for name, stored := range o.Groups {
+		member := groups[name]
+		collections.MergeField(m, "member-"+name, stored, &member, collections.Conflict{}) // two values cannot conflict
+		groups[name] = member
+	}
+	o.Shown = m.Shown()
+}
+
 // edit applies the submitted rows to the card. The display name follows the name's parts unless it
 // was edited.
-func (o *opened) edit(text func(name string) string) (err error) {
+func (o *opened) edit(sent [][]row) (err error) {
 	shown, derived := o.card.Text("FN"), nameOf(o.card)
-	for _, rows := range o.Rows {
+	for f, rows := range o.Rows {
 		for i, old := range rows {
-			rows[i] = old.sent(text)
+			rows[i] = sent[f][i]
 			err = cmp.Or(err, rows[i].write(o.card, old))
 		}
 	}
@@ -136,19 +175,23 @@ func (p *page) save() error {
 	if err := p.ParseMultipartForm(maxForm); err != nil {
 		return &storage.Error{Op: "read the form", Kind: storage.KindInvalid, Err: err}
 	}
-	if err := p.open(); err != nil {
+
+	var gone error
+	err := p.open(p.Form.Get("name"))
+	if collections.IsMissing(err) {
+		gone, err = collections.ErrGone, p.open("")
+	}
+	if err != nil {
 		return err
 	}
+
 	o := p.Card
-	for name := range o.Groups {
-		o.Groups[name] = slices.Contains(p.Form["member"], name)
+	if refused := p.takeForm(o); gone != nil || refused != nil {
+		return p.render("editor", cmp.Or(gone, refused))
 	}
-	o.Summary.ETag = p.Text("etag")
-	if err := cmp.Or(o.edit(p.Text), p.takePhoto(o.card)); err != nil {
-		return p.render("editor", err)
-	}
+
 	edit := written(o.Summary.Name, o.Summary.ETag, o.card)
-	err := p.putWithGroups([]groupware.Edit{edit}, func(g *summary) []string {
+	_, err = p.putWithGroups([]groupware.Edit{edit}, func(g *summary) []string {
 		if o.Groups[g.Name] {
 			return with(g.Members, o.card.UID())
 		}
@@ -160,12 +203,22 @@ func (p *page) save() error {
 	return p.Redirect(p.To("", "name", edit.Name), p.unhide(o.card))
 }
 
-// delete removes a card or a group.
-func (p *page) delete() error {
-	o, err := p.User.Object(p.Context(), p.Book.ID, p.Form.Get("name"))
-	if err == nil {
-		err = p.putWithGroups([]groupware.Edit{{Name: o.Name, ETag: p.Text("etag")}},
-			func(g *summary) []string { return without(g.Members, o.UID) })
+// takeForm applies the posted form to a card. Even after an error, the card's rows have all that was typed.
+func (p *page) takeForm(o *opened) error {
+	rows, groups := o.sent(p.Text), map[string]bool{}
+	for _, name := range p.Form["member"] {
+		groups[name] = true
 	}
-	return p.Redirect(p.To(""), err)
+
+	m := collections.NewMerge(p.Text("shown"))
+	if o.Summary.Name != "" {
+		o.merge(m, rows, groups)
+	}
+	o.Groups = groups
+
+	invalid := o.edit(rows)
+	if err := cmp.Or(m.Err(p.Visit), invalid); err != nil {
+		return err
+	}
+	return p.takePhoto(o.card)
 }

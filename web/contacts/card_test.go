@@ -32,7 +32,7 @@ func FuzzUntouchedForm(f *testing.F) {
 				}
 			}
 		}
-		err = o.edit(func(name string) string { return form[name] })
+		err = o.edit(o.sent(func(name string) string { return form[name] }))
 		if after := string(card.Bytes()); err != nil || after != before {
 			t.Errorf("%v:\n%s\nbecame\n%s", err, before, after)
 		}

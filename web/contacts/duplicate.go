@@ -1,6 +1,7 @@
 package contacts
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -58,19 +59,31 @@ func (p *page) showDuplicates() error {
 	return p.render("duplicates", nil)
 }
 
-// merge merges the ticked cards, each submitted as "ETAG NAME", into the largest.
 func (p *page) merge() error {
+	edits, err := p.mergeTicked()
+	if err != nil {
+		p.Duplicates = duplicates(p.cards)
+		return p.render("duplicates", err)
+	}
+	return p.Redirect(p.To("/duplicates", "undo", p.UndoField(p.Book.ID, edits, "did", "merge")), nil)
+}
+
+// mergeTicked merges the ticked cards, each submitted as "ETAG NAME", into the largest.
+func (p *page) mergeTicked() ([]groupware.Edit, error) {
 	ticked := slices.Compact(slices.Sorted(slices.Values(p.Form["card"])))
 	if len(ticked) < 2 || len(ticked) > maxMerged {
-		return collections.Invalid("contacts.bad-merge")
+		return nil, collections.Invalid("contacts.bad-merge")
 	}
 	var objects []groupware.Object
 	cards := map[string]*contacts.Card{}
 	for _, value := range ticked {
 		etag, name, _ := strings.Cut(value, " ")
 		o, card, err := p.read(name)
+		if err != nil && !collections.IsMissing(err) {
+			return nil, err
+		}
 		if err != nil || o.ETag != etag {
-			return cmp.Or(err, collections.ErrChanged)
+			return nil, collections.ErrChanged
 		}
 		objects, cards[name] = append(objects, o), card
 	}
@@ -80,13 +93,15 @@ func (p *page) merge() error {
 		absorb(kept, cards[o.Name])
 		edits, gone = append(edits, groupware.Edit{Name: o.Name, ETag: o.ETag}), append(gone, o.UID)
 	}
-	edits = append(edits, written(objects[0].Name, objects[0].ETag, kept))
-	return p.Redirect(p.To("/duplicates"), p.putWithGroups(edits, func(g *summary) []string {
+	if edit := written(objects[0].Name, objects[0].ETag, kept); !bytes.Equal(edit.Data, objects[0].Data) {
+		edits = append(edits, edit)
+	}
+	return p.putWithGroups(edits, func(g *summary) []string {
 		if rest := without(g.Members, gone...); len(rest) < len(g.Members) {
 			return with(rest, kept.UID())
 		}
 		return g.Members
-	}))
+	})
 }
 
 // single lists the properties of which devices keep only one value.

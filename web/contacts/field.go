@@ -71,6 +71,11 @@ type row struct {
 // maxRows is how many properties of a kind are shown.
 const maxRows = 20
 
+// row returns the field's row number i, for a property that may be nil.
+func (f field) row(i int, p *contentline.Property) row {
+	return row{field: f, Key: fmt.Sprint(f.Label, "-", i), Values: f.read(p), property: p}
+}
+
 // rowsOf returns the rows of a card, by field.
 func rowsOf(card *contacts.Card) (all [][]row) {
 	labels := labelsOf(card)
@@ -83,7 +88,7 @@ func rowsOf(card *contacts.Card) (all [][]row) {
 		}
 		var rows []row
 		for i, p := range properties[:min(len(properties), maxRows)] {
-			r := row{field: f, Key: fmt.Sprint(f.Label, "-", i), Values: f.read(p), property: p}
+			r := f.row(i, p)
 			if p != nil {
 				r.Type, r.Custom = f.typeOf(p), labels[p.Group]
 			}
@@ -191,6 +196,31 @@ func (r row) sent(text func(name string) string) row {
 		r.Type = ""
 	}
 	return r
+}
+
+// merge adds to a submitted row what others have changed. A row of which a card may have several is one value, since
+// it moves up when an earlier one is removed.
+func (r *row) merge(m *collections.Merge, stored row) {
+	conflict := collections.Conflict{Label: "contacts.field-" + r.Label, Stored: stored.Text()}
+	if r.Types == nil {
+		for i := range r.Values {
+			collections.MergeField(m, fmt.Sprint(r.Key, "-", i), stored.Values[i], &r.Values[i], conflict)
+		}
+		return
+	}
+
+	whole := r.whole()
+	if collections.MergeField(m, r.Key, stored.whole(), &whole, conflict); whole == stored.whole() {
+		r.Values, r.Type = stored.Values, stored.Type
+	}
+}
+
+// whole returns the row's values and type in one text, which is empty for an empty row.
+func (r row) whole() string {
+	if r.Text() == "" {
+		return ""
+	}
+	return strings.Join(r.Values, "\n") + "\n" + r.Type
 }
 
 // write applies the differences from old to the card, keeping parameters and labels.

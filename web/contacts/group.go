@@ -1,7 +1,6 @@
 package contacts
 
 import (
-	"cmp"
 	"slices"
 
 	"trivet/format/contentline"
@@ -21,8 +20,8 @@ func without(members []string, uids ...string) []string {
 		func(member string) bool { return slices.Contains(uids, member) })
 }
 
-// putWithGroups atomically applies edits and updates the members of each group.
-func (p *page) putWithGroups(edits []groupware.Edit, members func(*summary) []string) error {
+// putWithGroups atomically applies edits and updates the members of each group. It returns all its edits.
+func (p *page) putWithGroups(edits []groupware.Edit, members func(*summary) []string) ([]groupware.Edit, error) {
 	for _, g := range p.Groups {
 		wanted := members(g)
 		if g.Name == edits[0].Name || slices.Equal(wanted, g.Members) {
@@ -30,26 +29,41 @@ func (p *page) putWithGroups(edits []groupware.Edit, members func(*summary) []st
 		}
 		_, card, err := p.read(g.Name)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		card.SetMembers(wanted)
 		edits = append(edits, written(g.Name, g.ETag, card))
 	}
-	return p.User.PutAll(p.Context(), p.Book.ID, edits)
+	return edits, p.User.PutAll(p.Context(), p.Book.ID, edits)
 }
 
 // saveGroup creates or renames a group.
 func (p *page) saveGroup() error {
-	o, card, err := p.read(p.Form.Get("name"))
-	if err != nil || p.Text("title") == "" {
-		return cmp.Or(err, collections.Invalid("collection.no-name"))
+	name, err := p.nameGroup(p.Form.Get("name"), p.Text("title"))
+	if err != nil {
+		p.GroupTitle = p.Text("title")
+		return p.render("", err)
 	}
-	card.SetText("FN", p.Text("title"))
-	card.Set("N", contentline.Escape(p.Text("title"), "", "", "", ""))
+	return p.Redirect(p.To("", "group", name, "q", "", "page", ""), nil)
+}
+
+// nameGroup stores the title of a group, and returns the name of its object.
+func (p *page) nameGroup(name, title string) (string, error) {
+	o, card, err := p.read(name)
+	switch {
+	case collections.IsMissing(err):
+		return "", collections.ErrGone
+	case err != nil:
+		return "", err
+	case title == "":
+		return "", collections.Invalid("collection.no-name")
+	}
+
+	card.SetText("FN", title)
+	card.Set("N", contentline.Escape(title, "", "", "", ""))
 	if o.ID == 0 {
 		card.SetMembers(nil)
 	}
 	edit := written(o.Name, o.ETag, card)
-	return p.Redirect(p.To("", "group", edit.Name, "q", "", "page", ""),
-		p.User.PutAll(p.Context(), p.Book.ID, []groupware.Edit{edit}))
+	return edit.Name, p.User.PutAll(p.Context(), p.Book.ID, []groupware.Edit{edit})
 }

@@ -51,6 +51,7 @@ func Mount(cfg Config) error {
 		"GET /contacts/edit":        (*page).showEditor,
 		"POST /contacts/edit":       (*page).save,
 		"POST /contacts/delete":     (*page).delete,
+		"POST /contacts/undo":       (*page).undo,
 		"GET /contacts/photo":       (*page).photo,
 		"GET /contacts/card.vcf":    (*page).download,
 		"POST /contacts/group":      (*page).saveGroup,

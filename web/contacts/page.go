@@ -33,6 +33,7 @@ type page struct {
 
 	Beside     string // the side panel's template; empty for none
 	Refusal    string
+	GroupTitle string // of a refused form
 	Card       *opened
 	Duplicates [][]*summary
 	Suggested  []mail.Address

@@ -1,6 +1,6 @@
 // Moving, stretching and drawing events, by pointer and by keyboard. Times are minutes of the wall
 // clock since 1970. The page shows a preview; the server makes the change.
-import { isTyped, say, visit } from "asset:app.js";
+import { isTyped, visit } from "asset:app.js";
 
 const DAY = 1440, STEP = 15, HOLD = 350; // milliseconds until a finger drags instead of scrolling
 const main = document.querySelector("main");
@@ -64,28 +64,14 @@ async function drop() {
     const time = timed ? clock(start) : "";
     const place = { day: iso(start).slice(0, 10), time, minutes: end - start };
     await visit(main.querySelector("#new").href + "&" + new URLSearchParams(place));
-  } else if ((by || stretch) && await move(entry, by, stretch)) {
-    offerUndo(main.querySelector(`[data-focus="${entry.dataset.focus}"]`), by, stretch);
+  } else if (by || stretch) {
+    const body = new URLSearchParams({ etag: entry.dataset.etag, by, stretch });
+    const name = new URLSearchParams(entry.search).get("name");
+    const outdated = document.querySelector(`.toast:has([data-undoes="${CSS.escape(name)}"])`);
+    if (await visit("/calendar/move" + entry.search, { body })) outdated?.remove();
   }
   saving = false;
   clear();
-}
-
-const move = (entry, by, stretch) => visit("/calendar/move" + entry.search,
-  { body: new URLSearchParams({ etag: entry.dataset.etag, by, stretch }) });
-
-const offers = new Map(); // the notice that undoes each entry's last move
-// moved is absent if it has left the view. Undo names the version that the move has made.
-function offerUndo(moved, by, stretch) {
-  const undo = document.createElement("button"), entry = moved?.cloneNode();
-  undo.textContent = main.dataset.undo;
-  const toast = say(`${main.dataset.moved} ${moved?.title ?? ""}`, moved && undo, 15);
-  offers.get(entry?.dataset.focus)?.remove();
-  offers.set(entry?.dataset.focus, toast);
-  undo.onclick = () => {
-    toast.remove();
-    move(entry, -by, -stretch);
-  };
 }
 
 // timeAt is the time of the nearest cell under the pointer.
