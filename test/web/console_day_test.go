@@ -121,6 +121,9 @@ func (s consoleShop) saveAndUndo() {
 	s.saveAs("report")
 	s.write("SELECT 222 |")
 	s.saveAs("")
+	s.Text("This changes the saved query “report”")
+	s.Accessible(s.axe, "console-replace")
+	s.click(".offer button")
 	wantSaved("222")
 
 	s.click(".history summary")

@@ -106,6 +106,24 @@ func (s consoleShop) editRows() {
 	s.Accessible(s.axe, "console-conflict")
 	s.save(".primary")
 	s.expect("SELECT id FROM orders WHERE state = 'packed'", "[[4]]")
+
+	s.click(".new-row summary")
+	s.Do("begin a row", chromedp.SendKeys(`[name="value.state"]`, "half"))
+	s.openCell("id=5/state")
+	s.Key("lost")
+	s.click(`.cell[value="id=3/id"]`)
+	s.Until(`document.activeElement.value === "3" && document.querySelector('[name="value.state"]').value === "half"`)
+	s.expect("SELECT id FROM orders WHERE state = 'lost'", "[[5]]")
+	s.Key("1,200\r")
+	s.Text("can be read in two ways")
+	s.Accessible(s.axe, "console-number")
+	s.save("[value=cancel]")
+	s.openCell("id=3/state")
+	s.click(".editor [value=ask]")
+	s.Text("cannot be undone")
+	s.Accessible(s.axe, "console-delete")
+	s.click("[value=discard]")
+	s.Until(`!document.querySelector(".editor, .new-row[open]")`)
 }
 
 func (s consoleShop) editTypes() {
@@ -158,6 +176,7 @@ func (s consoleShop) addRow() {
 	s.Shots("console-null")
 	s.click(".new-row .primary")
 	s.Text("Rows 1 to 4 of 4")
+	s.Accessible(s.axe, "console-added")
 	s.expect("SELECT state FROM orders WHERE id = 9", "[[<nil>]]")
 }
 

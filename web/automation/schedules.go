@@ -1,6 +1,7 @@
 package automation
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/url"
 	"slices"
@@ -18,9 +19,11 @@ type schedulesPage struct {
 	*request
 	Edited    string // the name of the stored schedule in the form, if any
 	Database  string
-	Queries   []storage.SavedQuery
+	Queries   []storage.TeamQuery // the visitor's own
 	Schedules []querymail.Schedule
 	Form      querymail.Schedule
+	Replaces  string              // the version of the schedule that the form replaces, after a question
+	Removed   *querymail.Schedule // what the page offers to bring back
 }
 
 // dayChoice is the last three fields of a cron schedule, with the key of their text.
@@ -51,9 +54,11 @@ func (*schedulesPage) NextRun(s querymail.Schedule) time.Time { return s.InZone(
 func (p *schedulesPage) load() (err error) {
 	ctx, a := p.http.Context(), p.visit.Account
 	p.Database = question.Database(p.http.PathValue("database"))
-	if p.Queries, err = p.cfg.Store.SavedQueries(ctx, a.ID, p.Database); err != nil {
+	if p.Queries, err = p.cfg.Store.TeamQueries(ctx, a.ID, p.Database); err != nil {
 		return err
 	}
+	p.Queries = slices.DeleteFunc(p.Queries, func(q storage.TeamQuery) bool { return q.Account != a.ID })
+
 	all, err := p.cfg.Store.Schedules.List(ctx, a.ID)
 	p.Schedules = slices.DeleteFunc(all, func(s querymail.Schedule) bool { return s.Database != p.Database })
 	p.Form = querymail.Schedule{Zone: "UTC", To: []string{a.Address}}
@@ -69,25 +74,62 @@ func (p *schedulesPage) load() (err error) {
 	return err
 }
 
+// Query returns the saved query of a schedule.
+func (p *schedulesPage) Query(s querymail.Schedule) storage.TeamQuery {
+	for _, q := range p.Queries {
+		if q.Name == s.Name {
+			return q
+		}
+	}
+	return storage.TeamQuery{}
+}
+
+// Version identifies what a schedule sends, and to whom.
+func (p *schedulesPage) Version(s querymail.Schedule) string {
+	q := p.Query(s)
+	return fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendf(nil, "%q", append([]string{s.Name, q.SQL, q.View}, s.To...))))
+}
+
 func (p *schedulesPage) post() (string, error) {
 	ctx, here := p.http.Context(), "/sql/"+url.PathEscape(p.Database)+"/schedules"
 	key := querymail.Key{Account: p.visit.Account.ID, Database: p.Database, Name: p.text("name")}
 	s, err := p.cfg.Store.Schedules.Get(ctx, key)
-	switch do := p.text("do"); {
-	case do == "save":
-		p.readForm(key)
-		paused := err == nil && s.Due == 0 && !s.Detached
-		return here, p.note("schedule.set", p.cfg.Schedules.Set(ctx, p.Form, "", paused))
-	case err != nil:
+	exists := err == nil
+	if !exists && storage.KindOf(err) != storage.KindNotFound {
 		return "", err
+	}
+
+	switch do := p.text("do"); {
+	case do == "save", do == "restore", p.text("replaces") != "":
+		p.readForm(key)
+		if exists && !s.Detached && s.Name != p.Edited && p.text("replaces") != p.Version(s) {
+			p.Replaces = p.Version(s)
+			return "", web.Refusal(storage.KindExists, "schedule.exists", s.Name, p.Join(s.To))
+		}
+		if do == "restore" {
+			return here, p.note("schedule.set", p.cfg.Schedules.Restore(ctx, p.Form, p.text("paused") != ""))
+		}
+		return here, p.note("schedule.set", p.cfg.Schedules.Set(ctx, p.Form, "", exists && s.Due == 0 && !s.Detached))
+	case !exists, (do == "run" || do == "resume") && p.text("version") != p.Version(s):
+		return "", web.Refusal(storage.KindExists, "collection.changed")
 	case do == "pause", do == "resume":
 		return here, p.note("schedule.set", p.cfg.Schedules.Set(ctx, s, "", do == "pause"))
 	case do == "run":
 		return here, p.note("schedule.run", p.cfg.Schedules.RunNow(ctx, s))
 	case do == "remove":
-		return here, p.note("schedule.remove", p.cfg.Store.Schedules.Remove(ctx, key))
+		return "", p.remove(s)
 	}
 	return "", web.ErrNotFound
+}
+
+// remove deletes a schedule, and offers to undo that.
+func (p *schedulesPage) remove(s querymail.Schedule) error {
+	if err := p.note("schedule.remove", p.cfg.Store.Schedules.Remove(p.http.Context(), s.Key)); err != nil {
+		return err
+	}
+
+	p.Removed, p.Edited = &s, ""
+	return p.load()
 }
 
 func (p *schedulesPage) readForm(key querymail.Key) {

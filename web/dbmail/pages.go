@@ -48,6 +48,7 @@ type page struct {
 	sqlmail.Status
 	Counts           map[string]int64 // rows of the outbox by state
 	Account          string
+	Typed            string // the address of a refused form
 	Suppressions     []sqlmail.Suppression
 	Refusal, Details string
 }
@@ -55,7 +56,7 @@ type page struct {
 // show renders a page. After a POST it redirects to the page, or shows it with the refusal.
 func (p pages) show(w http.ResponseWriter, r *http.Request, v *web.Visit, view web.View, data page, refusal error) error {
 	if refusal != nil {
-		data.Refusal, data.Details = v.T("dbmail.refused"), sqlmail.Explain(refusal)
+		data.Refusal, data.Details = v.T("dbmail.refused"), v.Plain(sqlmail.Explain(refusal))
 		if translation, english := v.Wrong(refusal); v.Language != "en" && english == "" {
 			data.Refusal, data.Details = translation, ""
 		}
@@ -127,5 +128,5 @@ func (p pages) serveSuppressions(w http.ResponseWriter, r *http.Request, v *web.
 		p.NoteChange(v.Account.Address, operation, account.Address, err)
 	}
 	return p.show(w, r, v, web.View{Title: "dbmail.suppressions", Page: p.suppressions},
-		page{Account: account.Address, Suppressions: all}, err)
+		page{Account: account.Address, Suppressions: all, Typed: r.PostFormValue("address")}, err)
 }

@@ -38,6 +38,7 @@ type Catalogue interface {
 	RemoveSavedQuery(ctx context.Context, account int64, database, name string) error
 	Note(e storage.JournalEntry)
 	CreateDatabaseIn(ctx context.Context, dialect, name, owner string, quota int64) (storage.Database, error)
+	GrantDatabase(ctx context.Context, name, address, privilege string) (storage.Database, error)
 	Mailboxes(ctx context.Context, account int64) ([]storage.Mailbox, error)
 	SharedMailboxes(ctx context.Context, account int64, address string) ([]storage.Shared, error)
 	UsesDatabases(ctx context.Context, account int64) (bool, error)
@@ -69,6 +70,7 @@ type Console struct {
 	list     *template.Template
 	page     *template.Template
 	designer *template.Template
+	sharing  *template.Template
 	queries  map[string][]NamedQuery
 
 	scheduler scheduler // may be nil
@@ -108,6 +110,7 @@ func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Fre
 		"templates/chart.html", "templates/schema.html", "templates/edit.html", "templates/preview.html")
 	c.transfer = shell.LazyPage(templates, "templates/files.html")
 	c.designer = shell.LazyPage(templates, "templates/table.html")
+	c.sharing = shell.LazyPage(templates, "templates/access.html")
 
 	user := web.Access{Role: web.User}
 	shell.Mount("GET /sql", user, c.showDatabases)
@@ -121,6 +124,8 @@ func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Fre
 	shell.Mount("POST /sql/{database}/row", user, c.editRow)
 	shell.Mount("GET /sql/{database}/table", user, c.newTable)
 	shell.Mount("POST /sql/{database}/table", user, c.newTable)
+	shell.Mount("GET /sql/{database}/access", user, c.access)
+	shell.Mount("POST /sql/{database}/access", user, c.access)
 	shell.Mount("GET /sql/{database}/files", user, c.showFiles)
 	shell.Mount("POST /sql/{database}/files", web.Access{Role: web.User, Body: MaxImport + web.DefaultBody, Time: FileTime}, c.importFile)
 	shell.Mount("GET /sql/{database}/export", web.Access{Role: web.User, Time: FileTime}, c.export)

@@ -6,10 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/net/html"
-
 	"trivet/storage"
 	"trivet/storage/storagetest"
+	"trivet/web/internal/formtest"
 )
 
 // exec runs statements in shop as another client, and returns the last rows.
@@ -38,70 +37,19 @@ func inDialects(t *testing.T, test func(ann *consoleFixture, postgreSQL bool)) {
 	}
 }
 
-// pageForm is the editor or the preview of a page, with its hidden fields.
-type pageForm struct {
-	*consoleFixture
-	body, action string
-	fields       url.Values
-}
-
-func (c *consoleFixture) formOf(response *http.Response, err error) pageForm {
+func (c *consoleFixture) open(path string, query url.Values) *formtest.Page {
 	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer response.Body.Close()
-
-	f := pageForm{consoleFixture: c, fields: url.Values{}}
-	inside := false
-	var body strings.Builder
-	for tokens := html.NewTokenizer(response.Body); tokens.Next() != html.ErrorToken; {
-		body.Write(tokens.Raw())
-		token := tokens.Token()
-		attributes := map[string]string{}
-		for _, a := range token.Attr {
-			attributes[a.Key] = a.Val
-		}
-
-		if token.Data == "form" {
-			inside = attributes["id"] == "edit" || strings.HasSuffix(attributes["class"], "preview")
-		}
-
-		if inside && token.Data == "form" {
-			f.action = attributes["action"]
-		} else if inside && attributes["type"] == "hidden" {
-			f.fields.Set(attributes["name"], attributes["value"])
-		}
-	}
-
-	f.body = html.UnescapeString(body.String())
-	return f
+	return formtest.Open(c.t, c.client, c.url+path+"?"+query.Encode())
 }
 
-func (c *consoleFixture) openCell(sql, place string) pageForm {
+func (c *consoleFixture) openCell(sql, place string) *formtest.Page {
 	c.t.Helper()
-	return c.formOf(c.client.Get(c.url + "/sql/shop?" + url.Values{"sql": {sql}, "_write": {"1"}, "_edit": {place}}.Encode()))
+	return c.open("/sql/shop", url.Values{"sql": {sql}, "_write": {"1"}, "_edit": {place}})
 }
 
-func (c *consoleFixture) dryRun(sql string) pageForm {
+func (c *consoleFixture) dryRun(sql string) *formtest.Page {
 	c.t.Helper()
-	return c.formOf(c.client.PostForm(c.url+"/sql/shop", url.Values{"sql": {sql}}))
-}
-
-// submit sends the form with one more field, and returns the next page.
-func (f pageForm) submit(name, value string) pageForm {
-	f.t.Helper()
-	if f.action == "" {
-		f.t.Fatalf("no form in\n%s", f.body)
-	}
-	f.fields.Set(name, value)
-	return f.formOf(f.client.PostForm(f.url+f.action, f.fields))
-}
-
-func (f pageForm) says(all ...string) pageForm {
-	f.t.Helper()
-	f.has(f.body, all...)
-	return f
+	return c.openCell("", "").Type("sql", sql).Click("Dry run")
 }
 
 func (c *consoleFixture) expect(sql, want string) {
@@ -120,28 +68,28 @@ func counts(row string) string {
 func TestEditsNameTheRowThatWasShown(t *testing.T) {
 	inDialects(t, func(ann *consoleFixture, _ bool) {
 		const newest = "SELECT * FROM orders ORDER BY id DESC"
-		ann.openCell(newest, "").says(`value="id=101/state"`)
+		ann.openCell(newest, "").Says(`value="id=101/state"`)
 		ann.exec("INSERT INTO orders VALUES (201, 1, 'open')") // moves order 101 to the next page
-		ann.openCell(newest, "id=101/state").submit("value", "paid")
+		ann.openCell(newest, "id=101/state").Type("value", "paid").Click("save-cell")
 		ann.expect("SELECT id FROM orders WHERE state = 'paid'", "101")
 
 		form := ann.openCell(newest, "id=150/state")
 		ann.exec("UPDATE orders SET state = 'theirs' WHERE id = 150")
-		form = form.submit("value", "mine").says(`class="present">theirs`, `value="mine"`)
+		form = form.Type("value", "mine").Click("save-cell").Says(`class="present">theirs`, `value="mine"`)
 		ann.expect("SELECT state FROM orders WHERE id = 150", "theirs")
-		form.submit("value", "mine")
+		form.Type("value", "mine").Click("save-cell")
 		ann.expect("SELECT state FROM orders WHERE id = 150", "mine")
 
-		form = ann.openCell(newest, "id=150/customer").says(`<option value="2" label="Carl">`)
+		form = ann.openCell(newest, "id=150/customer").Says(`<option value="2" label="Carl">`)
 		ann.exec("UPDATE orders SET state = 'shipped' WHERE id = 150")
-		form.submit("do", "delete").says("changed meanwhile", "shipped").submit("do", "delete")
-		ann.openCell(newest, "id=150/state").says("changed or deleted meanwhile")
+		form.Click("ask").Says("changed meanwhile", "shipped").Click("delete")
+		ann.openCell(newest, "id=150/state").Says("changed or deleted meanwhile")
 
 		ann.exec("CREATE TABLE note (line text); INSERT INTO note VALUES ('a'), ('b')")
 		place := digest("b") + "/line"
-		ann.openCell("SELECT * FROM note", "").says(place)
+		ann.openCell("SELECT * FROM note", "").Says(place)
 		ann.exec("DELETE FROM note WHERE line = 'a'; INSERT INTO note VALUES ('c')")
-		ann.openCell("SELECT * FROM note", place).submit("value", "B")
+		ann.openCell("SELECT * FROM note", place).Type("value", "B").Click("save-cell")
 		ann.expect("SELECT line FROM note ORDER BY 1", "B\nc")
 	})
 }
@@ -150,18 +98,18 @@ func TestNoChangeGoesUnseen(t *testing.T) {
 	inDialects(t, func(ann *consoleFixture, _ bool) {
 		form := ann.openCell("SELECT * FROM orders", "id=1/customer")
 		ann.exec("UPDATE orders SET customer = 1 WHERE id = 1")
-		form.submit("value", "typo").says(`class="present"`)
+		form.Type("value", "typo").Click("save-cell").Says(`class="present"`)
 
 		ann.exec(`CREATE TABLE part (id integer PRIMARY KEY, o integer REFERENCES orders ON UPDATE SET NULL,
 			ok boolean DEFAULT true); INSERT INTO part VALUES (1, 1, false)`)
-		ann.openCell("SELECT * FROM orders", "id=1/id").submit("value", "999").says(counts("part 0 1 0"))
+		ann.openCell("SELECT * FROM orders", "id=1/id").Type("value", "999").Click("save-cell").Says(counts("part 0 1 0"))
 		ann.duplicate("part", http.StatusOK, "value.id", "2", "value.ok", "")
 		ann.expect("SELECT id FROM part WHERE ok IS NULL", "2")
-		ann.dryRun("ALTER TABLE part ADD c text; UPDATE part SET c = :later").says(`name="later"`)
+		ann.dryRun("ALTER TABLE part ADD c text; UPDATE part SET c = :later").Says(`name="later"`)
 
 		form = ann.openCell("SELECT * FROM part", "id=2/o")
 		ann.exec("DELETE FROM part")
-		form.submit("value", "77").says("deleted meanwhile", ">77</code>")
+		form.Type("value", "77").Click("save-cell").Says("deleted meanwhile", ">77</code>")
 	})
 }
 
@@ -191,33 +139,33 @@ func TestDownloadNamesTheValueThatWasShown(t *testing.T) {
 func TestPreviewCountsEveryTable(t *testing.T) {
 	inDialects(t, func(ann *consoleFixture, postgreSQL bool) {
 		ann.exec("CREATE TABLE log (line text); INSERT INTO log VALUES ('a'), ('b')")
-		ann.dryRun("DELETE FROM log").says(counts("log 0 0 2"))
-		ann.dryRun("DROP TABLE log").says(counts("log 0 0 2"))
-		ann.dryRun("DELETE FROM log; COMMIT").says("one transaction already")
-		ann.dryRun("DELETE FROM log; END").says("one transaction already")
+		ann.dryRun("DELETE FROM log").Says(counts("log 0 0 2"))
+		ann.dryRun("DROP TABLE log").Says(counts("log 0 0 2"))
+		ann.dryRun("DELETE FROM log; COMMIT").Says("one transaction already")
+		ann.dryRun("DELETE FROM log; END").Says("one transaction already")
 		ann.expect("SELECT count(*) FROM log", "2")
 		trigger := "BEGIN INSERT INTO log VALUES (OLD.name); END"
 		if postgreSQL {
-			ann.dryRun("TRUNCATE customer CASCADE").says(counts("orders 0 0 200"))
-			ann.dryRun("ALTER TABLE log ALTER line TYPE integer USING 1").says("0 rows will change")
-			ann.dryRun("WITH gone AS (DELETE FROM log RETURNING 1) SELECT * FROM gone").says(counts("log 0 0 2"))
+			ann.dryRun("TRUNCATE customer CASCADE").Says(counts("orders 0 0 200"))
+			ann.dryRun("ALTER TABLE log ALTER line TYPE integer USING 1").Says("0 rows will change")
+			ann.dryRun("WITH gone AS (DELETE FROM log RETURNING 1) SELECT * FROM gone").Says(counts("log 0 0 2"))
 			ann.exec(`CREATE TABLE ticket (id serial PRIMARY KEY, n integer); CREATE FUNCTION note() RETURNS trigger
 				LANGUAGE plpgsql AS $$BEGIN INSERT INTO log VALUES (OLD.name); RETURN OLD; END$$`)
-			ann.dryRun("INSERT INTO ticket (n) VALUES (1); UPDATE ticket SET n = 2").submit("commit", "1").says("Committed")
+			ann.dryRun("INSERT INTO ticket (n) VALUES (1); UPDATE ticket SET n = 2").Click("Commit").Says("Committed")
 			trigger = "EXECUTE FUNCTION note()"
 		}
 		ann.exec("CREATE TRIGGER gone AFTER DELETE ON customer FOR EACH ROW " + trigger)
 
 		form := ann.dryRun("DELETE FROM customer WHERE id = 2")
-		form.says("102 rows will change", counts("customer 0 0 1"), counts("orders 0 0 100"), counts("log 1 0 0"))
+		form.Says("102 rows will change", counts("customer 0 0 1"), counts("orders 0 0 100"), counts("log 1 0 0"))
 		ann.exec("UPDATE orders SET customer = 3 - customer WHERE id <= 2") // as many rows, but others
-		form = form.submit("commit", "1").says("Not committed")
+		form = form.Click("Commit").Says("Not committed")
 		ann.expect("SELECT count(*) FROM orders", "200")
-		form.submit("commit", "1").says("Rows changed: 102")
+		form.Click("Commit").Says("Rows changed: 102")
 
-		form = ann.openCell("SELECT * FROM customer", "id=1/name").submit("do", "delete").says(counts("orders 0 0 100"))
+		form = ann.openCell("SELECT * FROM customer", "id=1/name").Click("ask").Click("delete").Says(counts("orders 0 0 100"))
 		ann.exec("DELETE FROM orders WHERE id = 1")
-		form.submit("commit", "1").says("Not committed", counts("orders 0 0 99")).submit("commit", "1")
+		form.Click("Commit").Says("Not committed", counts("orders 0 0 99")).Click("Commit")
 		ann.expect("SELECT count(*) FROM orders", "0")
 	})
 }
@@ -259,9 +207,9 @@ func TestEachTypeHasItsEditor(t *testing.T) {
 		for _, e := range examples {
 			ann.exec("DROP TABLE IF EXISTS t; CREATE TABLE t (id integer PRIMARY KEY, v " + e.declared +
 				"); INSERT INTO t VALUES (1, " + e.stored + ")")
-			ann.openCell("SELECT * FROM t", "id=1/v").says(e.control).submit("value", e.typed)
+			ann.openCell("SELECT * FROM t", "id=1/v").Says(e.control).Type("value", e.typed).Click("save-cell")
 			ann.expect("SELECT CAST(v AS text) FROM t", e.want)
-			ann.openCell("SELECT * FROM t", "id=1/v").submit("do", "delete")
+			ann.openCell("SELECT * FROM t", "id=1/v").Click("ask").Click("delete")
 			ann.expect("SELECT count(*) FROM t", "0")
 		}
 	})

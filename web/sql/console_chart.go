@@ -124,6 +124,11 @@ const fittingChart = "auto"
 // newChart draws a result as bars or as lines.
 func newChart(q *query, g *grid, height int) *chart {
 	c := &chart{Kind: "bar", LineHeight: height, Cut: g.More, byKey: map[seriesKey]*series{}}
+	for _, h := range g.Columns {
+		c.Columns = append(c.Columns, h.Name)
+	}
+
+	g = g.withMonths(q)
 	columns := chooseColumns(q, g)
 	if q.Chart == "line" || q.Chart == fittingChart && len(g.Rows) > 1 && (g.times(columns.x) != nil || g.hasYears(columns.x)) {
 		c.Kind = "line"
@@ -150,7 +155,6 @@ func newChart(q *query, g *grid, height int) *chart {
 // nameColumns fills in what the form of the chart's options shows.
 func (c *chart) nameColumns(g *grid, columns chartColumns) {
 	for i, h := range g.Columns {
-		c.Columns = append(c.Columns, h.Name)
 		if h.Numbers {
 			c.Numbers = append(c.Numbers, h.Name)
 		}
@@ -159,9 +163,9 @@ func (c *chart) nameColumns(g *grid, columns chartColumns) {
 		}
 	}
 
-	c.X = c.Columns[columns.x]
+	c.X = g.Columns[columns.x].Name
 	if columns.category >= 0 {
-		c.By = c.Columns[columns.category]
+		c.By = g.Columns[columns.category].Name
 	}
 }
 

@@ -1,6 +1,10 @@
 package sql
 
 import (
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -34,4 +38,55 @@ func (c *chart) commonYear() string {
 		}
 	}
 	return year
+}
+
+// otherThanMonth matches the names of columns that count something else from 1.
+var otherThanMonth = regexp.MustCompile(`(?i)^(q|kw)$|quart|trimestre|week|woche|seman|semain|day|^tag$|jour|^d[ií]a$`)
+
+// withMonths returns a result whose columns of year and month are one column of months, or else g itself. That column
+// has the name of the year's, and is left alone if the chart is to be split by either or has months as its labels.
+func (g *grid) withMonths(q *query) *grid {
+	for year := range g.Columns {
+		for _, month := range []int{year + 1, year - 1} {
+			if !g.hasYears(year) || !g.hasMonths(month, year) {
+				continue
+			}
+
+			name := g.Columns[month].Name
+			if q.X == name || q.By == name || q.By == g.Columns[year].Name || slices.Contains(q.Y, name) {
+				return g
+			}
+			return g.joinMonths(year, month)
+		}
+	}
+	return g
+}
+
+// hasMonths reports whether a column has only the numbers 1 to 12, divides the years of another, and precedes a measure.
+func (g *grid) hasMonths(column, year int) bool {
+	if column < 0 || column >= len(g.Columns) || !g.repeats(year) || otherThanMonth.MatchString(g.Columns[column].Name) {
+		return false
+	}
+
+	for _, row := range g.values {
+		if month := float(row[column]); month < 1 || month > 12 || month != math.Trunc(month) {
+			return false
+		}
+	}
+	return slices.ContainsFunc(g.Columns[max(column, year)+1:], func(h columnHeader) bool { return h.Numbers })
+}
+
+func (g *grid) joinMonths(year, month int) *grid {
+	joined := &grid{More: g.More, Columns: slices.Clone(g.Columns)}
+	joined.Columns[year].Numbers, joined.Columns[year].Right = false, false
+	joined.Columns = slices.Delete(joined.Columns, month, month+1)
+
+	for r := range g.values {
+		values, cells := slices.Clone(g.values[r]), slices.Clone(g.Rows[r])
+		values[year] = fmt.Sprintf("%04.0f-%02.0f", float(values[year]), float(values[month]))
+		cells[year] = cellOf(values[year])
+		joined.values = append(joined.values, slices.Delete(values, month, month+1))
+		joined.Rows = append(joined.Rows, slices.Delete(cells, month, month+1))
+	}
+	return joined
 }

@@ -131,7 +131,8 @@ func (c *chart) read(g *grid, columns chartColumns) (rows []int) {
 	occurrences := map[[2]string]int{}
 
 	for r, row := range g.values {
-		if !slices.ContainsFunc(columns.values, func(i int) bool { return !math.IsNaN(float(row[i])) }) {
+		hasValue := slices.ContainsFunc(columns.values, func(i int) bool { return !math.IsNaN(float(row[i])) })
+		if !hasValue && (c.Kind != "bar" || columns.values == nil) { // a bar without a value keeps its label
 			continue
 		}
 

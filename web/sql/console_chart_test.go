@@ -29,7 +29,7 @@ func wantPrinted(t *testing.T, what string, got any, want string) {
 
 func TestBarsBeginAtZero(t *testing.T) {
 	c := chartOf("bar", []any{"x", -1.0}, []any{"x", 3.0}, []any{"x", nil}, []any{"x", math.Inf(1)})
-	wantPrinted(t, "bars", c.Series[0].Bars, "[{0 25 -1} {25 75 3}]")
+	wantPrinted(t, "bars", c.Series[0].Bars, "[{0 25 -1} {25 75 3} {0 0 } {0 0 }]")
 }
 
 func TestLinesOfExtremeValues(t *testing.T) {

@@ -101,7 +101,7 @@ func TestOnlyTheUserChangesDialectAndZone(t *testing.T) {
 
 func TestConsoleOffersToConvert(t *testing.T) {
 	c := newConsoleFixture(t)
-	c.has(c.as("ann").get("/sql/shop", http.StatusOK), "trivet database convert shop")
+	c.has(c.as("ann").get("/sql/shop", http.StatusOK), "An administrator can convert it.")
 	c.lacks(c.as("bob").get("/sql/shop", http.StatusOK), "guesses")
 	c.has(c.asAdministrator().get("/sql/shop", http.StatusOK), `href="/admin/databases/shop"`)
 }

@@ -45,7 +45,7 @@ func (e *execution) download(ctx context.Context, w http.ResponseWriter, languag
 		err = streamCSV(ctx, w, e.session, st, csvfile.Lossless)
 	case "spreadsheet":
 		form, _ := csvfile.Spreadsheet(language) // the languages of the pages are valid
-		err = streamCSV(ctx, w, e.session, st, form)
+		err = stream(ctx, w, e.session, st, fileTypes["csv"], &spreadsheetSink{csvSink{out: csvfile.NewWriter(w, form)}})
 	case "xlsx":
 		err = e.sendWorkbook(ctx, w, st)
 	case "ndjson":

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
@@ -16,40 +17,53 @@ import (
 	"trivet/storage"
 )
 
-// A cell is named by its place, ROW/COLUMN. ROW is the primary key, encoded as a URL's query, or
-// else the digest of the row. So a click finds the row that was shown, wherever it is by now.
+// A cell is named by its place, ROW/COLUMN. ROW is the primary key, encoded as a URL's query, or else as
+// console_row_id.go says. So a click finds the row that was shown, wherever it is by now.
 const (
 	keyEdit     = "_edit"  // the place that is being edited
 	keyCopy     = "_copy"  // a place in the row that is being duplicated
+	keyAdded    = "_added" // the row that was just added
+	keyKept     = "_kept"  // that row on the following pages, which show it wherever it sorts
 	valuePrefix = "value." // prefix of a new row's form fields
 )
 
 var numericType = regexp.MustCompile(`(?i)^((BIG|SMALL)?INT(EGER)?|REAL|FLOAT|DOUBLE)\b[^\[]*$`)
 
-// editing says which form of the grid is open.
+// editing is the state of the grid's form. The cells, the open editor and the new row all belong to that one form, so
+// every click posts all that was typed.
 type editing struct {
-	place    string
-	inserts  bool       // the form is for a new row, which duplicates that of place, if there is one
-	draft    url.Values // what a refused form had
-	conflict bool       // it was refused because the row had changed
+	place, copied, added, kept string // see keyEdit, keyCopy, keyAdded and keyKept
+
+	edit, newRow url.Values // a form whose editor or new row is not stored yet
+	decimalMark  string     // of the visitor's language
+	conflict     bool       // the edit was refused because the row had changed
+	rowRefused   bool       // the page's refusal concerns the new row
 }
 
 func parseEditing(form url.Values) editing {
-	if form.Has(keyCopy) {
-		return editing{place: form.Get(keyCopy), inserts: true}
-	}
-	return editing{place: form.Get(keyEdit)}
+	return editing{place: form.Get(keyEdit), copied: form.Get(keyCopy), added: form.Get(keyAdded), kept: form.Get(keyKept)}
 }
 
-// editor is the form in a cell.
+// url returns the URL of a query with the state, which must have no unstored form.
+func (s editing) url(q query) string {
+	form := q.form()
+	for key, value := range map[string]string{keyEdit: s.place, keyCopy: s.copied, keyAdded: s.added, keyKept: s.kept} {
+		if value != "" {
+			form.Set(key, value)
+		}
+	}
+	return query{Database: q.Database}.url() + "?" + form.Encode()
+}
+
+// editor holds the controls in a cell.
 type editor struct {
-	Action, Table string
-	Input         input
-	Nullable      bool
-	Match         string // the row's key and the value that was shown, encoded as a URL's query
-	Seen          string // the digest of the row, which a deletion checks
-	Problem       string
-	Conflict      bool // the cell's present value is shown too
+	Input    input
+	Nullable bool
+	Match    string // the row's key and the value that was shown, encoded as a URL's query
+	Seen     string // the digest of the row, which a deletion checks
+	Problem  string
+	Conflict bool // the cell's present value is shown too
+	Asks     bool // whether to delete the row
 }
 
 var (
@@ -83,28 +97,6 @@ func (e *execution) source() *table {
 		return t
 	}
 	return nil
-}
-
-// includeOpenRow adds the row that is being edited to a page from which others' changes have moved it.
-func (e *execution) includeOpenRow(ctx context.Context, rows *pageSink, place string) error {
-	source := e.source()
-	if place == "" || source == nil {
-		return nil
-	}
-
-	name, _, _ := strings.Cut(place, "/")
-	values := parameters{}
-
-	where, err := source.where(name, values)
-	isOpen := func(row []storage.SQLValue) bool { return source.rowName(rows.columns, row) == name }
-	if err != nil || slices.ContainsFunc(rows.rows, isOpen) {
-		return nil // a row without a key can only be found on the page
-	}
-
-	rows.limit++
-	st := storage.SQLStatement{SQL: "SELECT * FROM " + tableSQL(source.Name) + where + " LIMIT 1", Named: values}
-	_, _, err = e.session.Run(ctx, st, rows)
-	return err
 }
 
 // rowName returns the first part of the places in a row.
@@ -141,74 +133,82 @@ func digest(values ...storage.SQLValue) string {
 	return base64.RawURLEncoding.EncodeToString(hash.Sum(nil)[:12])
 }
 
-// offerEditing adds the forms that change rows in write mode. It reports whether the place that was
+// offerEditing adds the form that changes rows in write mode. It reports whether the cell that was
 // asked for, if any, still exists.
 func (e *execution) offerEditing(ctx context.Context, p *page) (found bool) {
-	g := p.Grid
-	open := p.editing
-
+	g, open := p.Grid, p.editing
 	g.Source = e.source()
 	if g.Source == nil || !e.Write {
 		return true
 	}
 
-	r, i := g.namePlaces(open.place)
-	if r >= 0 && open.inserts {
-		g.NewRow = e.duplicateForm(ctx, g, g.values[r], open.place)
-	} else {
-		g.NewRow = e.newRowForm(ctx, g.Source)
+	g.namePlaces()
+	g.Kept = cmp.Or(open.added, open.kept)
+	if r := findRow(g.named, open.added); r >= 0 {
+		g.Added = g.named[r].name
 	}
 
-	switch {
-	case open.inserts:
+	g.NewRow = e.newRowForm(ctx, g.Source)
+	if r := findRow(g.named, rowOf(open.copied)); r >= 0 {
+		g.NewRow = e.duplicateForm(ctx, g, g.values[r], g.named[r].name)
+	}
+	g.NewRow.resume(open)
+	if open.rowRefused {
 		g.NewRow.Problem, p.Refusal = p.Refusal, ""
-		for n := range g.NewRow.Inputs {
-			g.NewRow.Inputs[n].resume(open.draft)
-		}
-	case r >= 0:
-		form := e.editor(ctx, g, g.values[r], i, open)
-		form.Problem, p.Refusal = p.Refusal, ""
-		g.Rows[r][i].Editor = form
 	}
-	return r >= 0 || open.place == ""
+
+	r, i := g.find(open.place)
+	if i < 0 {
+		return open.place == ""
+	}
+
+	form := e.editor(ctx, g, r, i, open)
+	form.Problem, p.Refusal = p.Refusal, ""
+	g.Rows[r][i].Editor, g.Open = form, g.Rows[r][i].Place
+	return true
 }
 
-// namePlaces names the cells that can be edited. It returns the position of a place, or a negative row.
-func (g *grid) namePlaces(place string) (atRow, atColumn int) {
-	atRow = -1
-	for r, row := range g.values {
-		name := g.Source.rowName(g.columns, row)
-		for i, value := range row {
-			c := g.Source.column(g.columns[i].Name)
-			if c == nil || c.Generated || !editable(value) {
-				continue
-			}
-			g.Rows[r][i].Place = name + "/" + url.QueryEscape(c.Name)
-			if g.Rows[r][i].Place == place {
-				atRow, atColumn = r, i
+// namePlaces names the cells that can be edited.
+func (g *grid) namePlaces() {
+	for r, row := range g.named {
+		for i, value := range row.values {
+			if c := g.Source.column(g.columns[i].Name); c != nil && !c.Generated && editable(value) {
+				g.Rows[r][i].Place = row.name + "/" + url.QueryEscape(c.Name)
 			}
 		}
 	}
-	return atRow, atColumn
 }
 
-// editor returns the form for column i of a row.
-func (e *execution) editor(ctx context.Context, g *grid, row []storage.SQLValue, i int, open editing) *editor {
-	c := g.Source.column(g.Columns[i].Name)
+// find returns the position of a place, or a negative column.
+func (g *grid) find(place string) (row, column int) {
+	name, columnName, _ := strings.Cut(place, "/")
+	if row = findRow(g.named, name); row < 0 {
+		return -1, -1
+	}
+	return row, slices.IndexFunc(g.Rows[row], func(c cell) bool { return c.Place == g.named[row].name+"/"+columnName })
+}
+
+// IsAdded reports whether row r is the one that was just added.
+func (g *grid) IsAdded(r int) bool { return g.Added != "" && g.named[r].name == g.Added }
+
+// editor returns the controls for column i of row r.
+func (e *execution) editor(ctx context.Context, g *grid, r, i int, open editing) *editor {
+	c, row := g.Source.column(g.Columns[i].Name), g.values[r]
 	in := e.input(ctx, "value", *c, row[i])
-	in.Focus = open.place
+	in.Focus = g.Rows[r][i].Place
 
 	if row[i] != nil {
 		in.Shown = new(in.Value)
 	}
-	if open.draft.Get("do") != "delete" {
-		in.resume(open.draft)
+	if isEdited(open.edit, in.Field) {
+		in.resume(open.edit, open.decimalMark)
 	}
 
-	match := g.match(row, c).Encode()
-	changed := open.draft != nil && open.draft.Get("match") != match // whatever the form was refused for
-	return &editor{Action: e.Editing(), Table: g.Source.Name, Input: in, Nullable: !c.NotNull && c.Key == 0,
-		Match: match, Seen: digest(row...), Conflict: open.conflict || changed}
+	match, do := g.match(row, c).Encode(), open.edit.Get("do")
+	changed := open.edit != nil && open.edit.Get("match") != match // whatever the form was refused for
+	changed = changed || do == doAsk && open.edit.Get("seen") != digest(row...)
+	return &editor{Input: in, Nullable: !c.NotNull && c.Key == 0, Match: match, Seen: digest(row...),
+		Conflict: open.conflict || changed, Asks: do == doAsk || do == doDelete}
 }
 
 // editable reports whether a value survives a round trip through a form.

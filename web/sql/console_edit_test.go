@@ -38,7 +38,7 @@ func TestEditCells(t *testing.T) {
 	ann.has(edit(ann, http.StatusBadRequest, name, "name", "thing 1", ""), "UNIQUE")
 	edit(ann, http.StatusOK, name, "name", "007", "")
 	ann.has(edit(ann, http.StatusConflict, name, "name", "lost update", ""), "changed meanwhile")
-	ann.has(edit(ann, http.StatusBadRequest, price, "price", "1,5", ""), "takes a number")
+	ann.has(edit(ann, http.StatusBadRequest, price, "price", "1,5,0", ""), "takes a number")
 	edit(ann, http.StatusOK, price, "price", "", "null")
 	ann.has(ann.rows("SELECT quote(name), quote(price) FROM item WHERE id = 3"), "'007',NULL")
 	ann.has(edit(ann, http.StatusBadRequest, "maker=1", "", "", "delete"), "Several rows")

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -47,8 +48,10 @@ type input struct {
 	Shown       *string // the value that the form began with, if that is kept exact while it is unchanged
 	Zone        string  // of a time
 	Required    bool
-	Null        bool   // the check box for NULL is ticked
-	Focus       string // the place of the cell that is being edited
+	Null        bool    // the check box for NULL is ticked
+	Focus       string  // the place of the cell that is being edited
+	Readings    []field // of an ambiguous number, with the caption as Name
+	Answer      string  // the chosen one
 }
 
 // Area reports whether the control is a textarea.
@@ -65,13 +68,19 @@ func (in input) OffersNull() bool { return !in.NotNull && in.Key == 0 && in.Defa
 // List returns the id of the suggestions.
 func (in input) List() string { return "keys-" + url.QueryEscape(in.Field) }
 
-// resume takes over what a refused form had in the control.
-func (in *input) resume(form url.Values) {
+// isEdited reports whether a control of a form has another value than it began with.
+func isEdited(form url.Values, name string) bool {
+	kind := form.Get(kindPrefix + name)
+	return form.Has(nullPrefix+name) ||
+		form.Has(name) && decodeInput(kind, form.Get(name)) != decodeInput(kind, form.Get(shownPrefix+name))
+}
+
+// resume takes over what an unstored form had in the control.
+func (in *input) resume(form url.Values, decimalMark string) {
 	in.Null = form.Has(nullPrefix + in.Field)
-	if form.Has(kindPrefix + in.Field) {
-		in.Kind = form.Get(kindPrefix + in.Field)
-		in.Value = form.Get(in.Field)
-	}
+	in.Kind = cmp.Or(form.Get(kindPrefix+in.Field), in.Kind)
+	in.Value = form.Get(in.Field)
+	in.askNumber(form.Get(readPrefix+in.Field), decimalMark)
 }
 
 // input returns the control that suits a column's type. A value that it could not hold gets a text field.

@@ -39,6 +39,7 @@ type change struct {
 	Differs bool    // not committed, because the effects differ from the preview
 	Action  string  // the target of the form that commits it
 	Fields  []field // of that form
+	Again   string  // the fields with which the grid's form commits it instead, encoded as a URL's query
 }
 
 type outgoingMail struct{ Recipient, Subject string }

@@ -94,7 +94,7 @@ func TestErrorsAreMarked(t *testing.T) {
 			"DELETE FROM orders;\nUPDATE customer SET name = nme":    "<mark>nme</mark>",
 			"DELETE FROM orders; INSERT INTO customer VALUES (1,'')": "<mark>INSERT</mark>",
 		} {
-			ann.dryRun(sql).says(want)
+			ann.dryRun(sql).Says(want)
 		}
 	})
 }

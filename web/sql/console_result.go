@@ -29,13 +29,18 @@ type grid struct {
 	columns []storage.SQLColumn
 	values  [][]storage.SQLValue
 
+	named    []namedRow // in write mode
+	extra    int        // how many rows, at the top, are not of this page
+	Open     string     // the place that is being edited
+	Added    string     // the name of the row that was just added
+	Kept     string     // see keyKept
 	NewRow   *rowForm
 	Messages map[int]string // URLs of the rows' messages
 	places   []messagePlace
 }
 
 // Last returns the number of the last row.
-func (g *grid) Last() int { return g.First + len(g.Rows) - 1 }
+func (g *grid) Last() int { return g.First + len(g.Rows) - g.extra - 1 }
 
 // TotalText formats the number of rows, up to the counting limit.
 func (g *grid) TotalText() string { return countText(g.Total) }
@@ -95,6 +100,10 @@ type pageSink struct {
 	more    bool
 	warning string
 	memory  *answerMemory
+
+	// See [execution.runForEditing].
+	named []namedRow
+	extra int
 }
 
 // Columns implements [storage.SQLSink].
@@ -135,8 +144,8 @@ func (e *execution) run(ctx context.Context, limit int) (*pageSink, error) {
 
 // grid builds the displayed table from a page of rows.
 func (e *execution) grid(s *pageSink) *grid {
-	g := &grid{More: s.more, Total: -1, columns: s.columns, values: s.rows}
-	if len(s.rows) > 0 {
+	g := &grid{More: s.more, Total: -1, columns: s.columns, values: s.rows, named: s.named, extra: s.extra}
+	if len(s.rows) > s.extra {
 		g.First = e.Page*PageRows + 1
 	}
 	g.from = e.onlyTable()
@@ -175,7 +184,7 @@ func (e *execution) grid(s *pageSink) *grid {
 	}
 
 	if !s.more {
-		g.Total = int64(e.Page*PageRows + len(s.rows))
+		g.Total = int64(e.Page*PageRows + len(s.rows) - s.extra)
 	}
 	return g
 }

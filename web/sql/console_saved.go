@@ -135,7 +135,7 @@ func RunSaved(ctx context.Context, session storage.SQLSession, q storage.TeamQue
 		return &storage.SQLError{State: "25006", Message: "the statement must be a SELECT that changes nothing"}
 	}
 
-	out, _, err := session.Run(ctx, a.statement(0, 0), &exactSink{to: sink})
+	out, _, err := session.Run(ctx, a.statement(0, 0), &plainTimeSink{exactSink{to: sink}})
 	if warned, ok := sink.(*question.WarnedSink); ok && err == nil {
 		warned.Warning = bothWarnings(out.Warning, a.valueWarning(ctx))
 	}

@@ -15,16 +15,22 @@ import (
 
 // Fields of the forms that save and remove queries.
 const (
-	fieldReplaces = "replaces" // the only saved query that may be overwritten; without the field, any may
-	fieldSchedule = "schedule" // in JSON, when a removal is undone
-	fieldPaused   = "paused"
-	keyRemove     = "_remove"
+	fieldReplaces  = "replaces"  // the version of the saved query that the page has shown
+	fieldConfirmed = "confirmed" // the digest of the question that the form answers
+	fieldShared    = "shared"    // on, or keepShared
+	fieldDashboard = "dashboard" // a chart stays one, although another tab is open
+	fieldSchedule  = "schedule"  // in JSON, when a removal is undone
+	fieldPaused    = "paused"
+	keyRemove      = "_remove"
 )
+
+// keepShared is the value of fieldShared that shares only the query which is shared already, and no new one.
+const keepShared = "keep"
 
 // scheduler reads and sets the schedules of saved queries.
 type scheduler interface {
 	Get(ctx context.Context, k schedules.Key) (schedules.Schedule, error)
-	Set(ctx context.Context, in schedules.Schedule, sql string, paused bool) error
+	Restore(ctx context.Context, in schedules.Schedule, paused bool) error
 }
 
 // ScheduleBy lets the console bring back the schedule of a removed query.
@@ -35,6 +41,7 @@ type offer struct {
 	Text, Button string
 	Action       string
 	Fields       url.Values
+	Rename       url.Values // the fields of a second form, which saves it under another name; nil for none
 }
 
 // ownQuery returns the visitor's own saved query of that name, or nil.
@@ -49,35 +56,140 @@ func ownQuery(all []savedEntry, name string) *savedEntry {
 // Origin returns the saved query from which the page's statement comes, or nil.
 func (p page) Origin() *savedEntry { return ownQuery(p.Saved, p.SavedAs) }
 
-// save keeps a query under a name, or removes one.
+// Version identifies a saved query as it is now.
+func (s savedEntry) Version() string { return digest(s.url(), s.Shared) }
+
+// save keeps a query under a name. It asks before it replaces one that the page has not shown, or that others get.
 func (c *Console) save(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx := r.Context()
 	q := parseQuery(r.PathValue("database"), r.URL.Query())
 	q.SQL = r.PostFormValue("sql")
-	name := strings.TrimSpace(r.PostFormValue("name"))
+	form, saved := r.PostForm, q
+	saved.SavedAs = strings.TrimSpace(form.Get("name"))
 
-	existing, err := c.findOwn(ctx, v, q.Database, name)
+	existing, err := c.findOwn(ctx, v, q.Database, saved.SavedAs)
 	if err != nil {
 		return err
 	}
-
-	switch form := r.PostForm; {
-	case form.Get("remove") != "":
-		err = c.store.RemoveSavedQuery(ctx, v.Account.ID, q.Database, name)
-	case existing != nil && form.Has(fieldReplaces) && form.Get(fieldReplaces) != name:
-		form.Set(fieldReplaces, name)
-		question := &offer{v.T("sql.replace-sure", name), v.T("sql.replace"), q.Saving(), form}
-		return c.showOffer(w, r, v, q, question, http.StatusConflict)
-	default:
-		q.SavedAs = name
-		err = c.storeQuery(ctx, v, q, form)
+	if form.Get(fieldShared) == keepShared && (existing == nil || !existing.Shared) {
+		form.Del(fieldShared)
 	}
+
+	stored := saved.toStore(v, form, existing)
+	question, err := c.askToReplace(ctx, v, existing, stored, form)
 	if err != nil {
 		return err
 	}
+	if question != nil {
+		question.Action = q.Saving()
+		return c.showOffer(w, r, v, q, question, http.StatusOK)
+	}
 
-	http.Redirect(w, r, q.url(), http.StatusSeeOther)
+	if err := c.storeQuery(ctx, v, saved, stored, form); web.StatusOf(err) != http.StatusInternalServerError {
+		problem, detail := v.Wrong(err)
+		return c.showOffer(w, r, v, q, &offer{Text: problem + " " + detail, Action: q.Saving(), Rename: form}, web.StatusOf(err))
+	} else if err != nil {
+		return err
+	}
+
+	http.Redirect(w, r, saved.url(), http.StatusSeeOther)
 	return nil
+}
+
+// toStore returns q as a form saves it. existing is the query that it replaces, or nil.
+func (q query) toStore(v *web.Visit, form url.Values, existing *savedEntry) storage.TeamQuery {
+	if form.Has(fieldDashboard) && existing != nil && existing.View == "chart" && q.View != "chart" {
+		q.View = existing.View
+		if q.X == "" { // running the statement under another tab has dropped the chart's options
+			q.Chart, q.X, q.By, q.Y = existing.Chart, existing.X, existing.By, existing.Y
+		}
+	}
+
+	view := q.form()
+	for _, key := range []string{keySQL, keyPage, keyWrite, keyFormat, keySaved} {
+		view.Del(key)
+	}
+
+	stored := storage.TeamQuery{Account: v.Account.ID, SavedQuery: storage.SavedQuery{Name: q.SavedAs, SQL: q.SQL}}
+	stored.View = view.Encode()
+	stored.Shared = form.Has(fieldShared)
+	return stored
+}
+
+// askToReplace returns the question to answer before a query replaces an existing one, or nil.
+func (c *Console) askToReplace(ctx context.Context, v *web.Visit, existing *savedEntry, next storage.TeamQuery, form url.Values) (*offer, error) {
+	if existing == nil {
+		return nil, nil
+	}
+
+	audience, err := c.audienceOf(ctx, v, existing, next.Shared)
+	if err != nil {
+		return nil, err
+	}
+
+	replacement := savedQuery(existing.Database, next)
+	replacement.SavedAs = existing.SavedAs
+	isShown := form.Get(fieldReplaces) == existing.Version()
+	asked := digest(existing.Version(), strings.Join(audience, " "))
+	if isShown && (audience == nil || replacement.url() == existing.url()) || form.Get(fieldConfirmed) == asked {
+		return nil, nil
+	}
+
+	text := v.T("sql.replace-sure", existing.Name)
+	if isShown {
+		text = v.T("sql.change-sure", existing.Name)
+	}
+
+	rename := url.Values{"sql": {next.SQL}}
+	form.Set(fieldConfirmed, asked)
+	return &offer{Text: strings.Join(append([]string{text}, audience...), " "), Button: v.T("sql.replace"), Fields: form, Rename: rename}, nil
+}
+
+// audienceOf returns sentences that name who would get the replacement of a saved query.
+func (c *Console) audienceOf(ctx context.Context, v *web.Visit, s *savedEntry, staysShared bool) (sentences []string, _ error) {
+	schedule, err := c.scheduleOf(ctx, v, s)
+	if err != nil {
+		return nil, err
+	}
+	if schedule != nil {
+		sentences = append(sentences, v.T("sql.mailed-to", strings.Join(schedule.To, ", ")))
+	}
+	if !s.Shared || !staysShared {
+		return sentences, nil
+	}
+
+	d, err := c.databaseEntry(ctx, v, s.Database)
+	if err != nil {
+		return nil, err
+	}
+	return append(sentences, d.readers(v)), nil
+}
+
+// readers returns a sentence about who reads a shared query. Only an owner learns who has access.
+func (d databaseEntry) readers(v *web.Visit) string {
+	others := []string{d.Owner}
+	for _, g := range d.Grants {
+		others = append(others, g.Address)
+	}
+
+	others = slices.DeleteFunc(others, func(address string) bool { return address == v.Account.Address || address == "" })
+	if d.May != "own" || len(others) == 0 {
+		return v.T("sql.read-by-all")
+	}
+	return v.T("sql.read-by", strings.Join(others, ", "))
+}
+
+// scheduleOf returns the schedule of one of the visitor's saved queries, or nil.
+func (c *Console) scheduleOf(ctx context.Context, v *web.Visit, s *savedEntry) (*schedules.Schedule, error) {
+	if c.scheduler == nil {
+		return nil, nil
+	}
+
+	schedule, err := c.scheduler.Get(ctx, scheduleKey(v, s.query))
+	if err != nil && storage.KindOf(err) == storage.KindNotFound {
+		return nil, nil
+	}
+	return &schedule, err
 }
 
 // findOwn is like [ownQuery], and fails if the visitor may not use the database.
@@ -92,16 +204,8 @@ func (c *Console) findOwn(ctx context.Context, v *web.Visit, database, name stri
 	return ownQuery(all, name), err
 }
 
-// storeQuery saves q under the name q.SavedAs, with the sharing and the schedule that a form asks for.
-func (c *Console) storeQuery(ctx context.Context, v *web.Visit, q query, form url.Values) error {
-	view := q.form()
-	for _, key := range []string{keySQL, keyPage, keyWrite, keyFormat, keySaved} {
-		view.Del(key)
-	}
-
-	stored := storage.TeamQuery{Account: v.Account.ID, SavedQuery: storage.SavedQuery{Name: q.SavedAs, SQL: q.SQL}}
-	stored.View = view.Encode()
-	stored.Shared = form.Has("shared")
+// storeQuery stores q, with the schedule that a form asks for.
+func (c *Console) storeQuery(ctx context.Context, v *web.Visit, q query, stored storage.TeamQuery, form url.Values) error {
 	if err := c.store.SaveTeamQuery(ctx, q.Database, stored); err != nil || !form.Has(fieldSchedule) {
 		return err
 	}
@@ -112,7 +216,7 @@ func (c *Console) storeQuery(ctx context.Context, v *web.Visit, q query, form ur
 	}
 	schedule.Key = scheduleKey(v, q)
 	schedule.Address = v.Account.Address
-	if err := c.scheduler.Set(ctx, schedule, "", form.Has(fieldPaused)); err != nil {
+	if err := c.scheduler.Restore(ctx, schedule, form.Has(fieldPaused)); err != nil {
 		return err
 	}
 
@@ -132,8 +236,9 @@ func (c *Console) remove(w http.ResponseWriter, r *http.Request, v *web.Visit) e
 	if err != nil {
 		return err
 	}
-	if removed == nil {
-		return errStale
+	if removed == nil { // another window was quicker
+		http.Redirect(w, r, q.url(), http.StatusSeeOther)
+		return nil
 	}
 
 	fields, err := c.undoFields(ctx, v, removed)
@@ -144,26 +249,20 @@ func (c *Console) remove(w http.ResponseWriter, r *http.Request, v *web.Visit) e
 		return err
 	}
 
-	undo := &offer{v.T("sql.removed", removed.Name), v.T("mail.undo"), removed.Saving(), fields}
+	undo := &offer{Text: v.T("sql.removed", removed.Name), Button: v.T("mail.undo"), Action: removed.Saving(), Fields: fields}
 	return c.showOffer(w, r, v, q, undo, http.StatusOK)
 }
 
 // undoFields returns the form that saves a query again as it is now.
 func (c *Console) undoFields(ctx context.Context, v *web.Visit, s *savedEntry) (url.Values, error) {
-	form := url.Values{"name": {s.Name}, "sql": {s.SQL}, fieldReplaces: {""}}
+	form := url.Values{"name": {s.Name}, "sql": {s.SQL}}
 	if s.Shared {
-		form.Set("shared", "on")
-	}
-	if c.scheduler == nil {
-		return form, nil
+		form.Set(fieldShared, "on")
 	}
 
-	schedule, err := c.scheduler.Get(ctx, scheduleKey(v, s.query))
-	if err != nil && storage.KindOf(err) == storage.KindNotFound {
-		return form, nil
-	}
-	if err != nil {
-		return nil, err
+	schedule, err := c.scheduleOf(ctx, v, s)
+	if err != nil || schedule == nil {
+		return form, err
 	}
 
 	if schedule.Due == 0 {

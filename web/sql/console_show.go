@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -90,8 +91,25 @@ func (p page) Shape() string { return p.query.Chart }
 // Shows reports whether the result comes from a table alone.
 func (p page) Shows(t *table) bool { return p.Grid != nil && p.Grid.from == t }
 
-// Draft returns the text of a refused edit.
-func (p page) Draft() string { return p.editing.draft.Get("value") }
+// HasEdit reports whether the open cell has text that is not stored.
+func (p page) HasEdit() bool { return isEdited(p.editing.edit, "value") }
+
+// Homeless returns what was typed into the grid's form and has no control in the page, since its row or table is gone.
+func (p page) Homeless() (texts []string) {
+	if (p.Grid == nil || p.Grid.Open == "") && p.HasEdit() {
+		texts = append(texts, p.editing.edit.Get("value"))
+	}
+	if p.Grid != nil && p.Grid.NewRow != nil {
+		return texts
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(p.editing.newRow)) {
+		if strings.HasPrefix(name, valuePrefix) && isEdited(p.editing.newRow, name) {
+			texts = append(texts, p.editing.newRow.Get(name))
+		}
+	}
+	return texts
+}
 
 // Milliseconds formats the statement's running time.
 func (p page) Milliseconds() string { return strconv.FormatFloat(p.Took.Seconds()*1000, 'f', 1, 64) }
@@ -428,11 +446,15 @@ func (e *execution) runView(ctx context.Context, p *page) error {
 		e.Page = 0
 	}
 
-	sink, places, err := e.runWithPlaces(ctx, limit)
-	if err != nil {
-		return err
+	var sink *pageSink
+	var places []messagePlace
+	var err error
+	if source := e.source(); source != nil && e.Write && e.View != "chart" {
+		sink, err = e.runForEditing(ctx, source, p.editing)
+	} else {
+		sink, places, err = e.runWithPlaces(ctx, limit)
 	}
-	if err := e.includeOpenRow(ctx, sink, p.editing.place); err != nil {
+	if err != nil {
 		return err
 	}
 

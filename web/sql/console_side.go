@@ -46,6 +46,7 @@ func (c *Console) sideBar(r *http.Request, v *web.Visit) []sidebar.Group {
 	}{
 		{base, "sql.query", "code", true},
 		{base + "/dashboard", "sql.dashboard", "chart", true},
+		{base + "/access", "sql.access", "person", owns},
 		{base + "/schedules", "schedule.title", "send", true},
 		{"/account/webhooks?database=" + name, "webhook.title", "route", true},
 		{base + "/suppressions", "dbmail.suppressions", "ban", d.Views},

@@ -149,7 +149,7 @@ func TestConsoleErrorsLeadOn(t *testing.T) {
 
 	for _, c := range [][3]string{
 		{"shop", "SELECT nmae FROM customer", "Perhaps you meant the column name of customer"},
-		{"shop", "SELECT c.town FROM customer c", `Perhaps you meant the column "Town"`},
+		{"shop", "SELECT c.town FROM customer c", `write "Town" with the double quotes`},
 		{"shop", "UPDATE orders SET totl = :n", "Perhaps you meant the column total"},
 		{"shop", "SELECT nmae AS minus FROM customer", "the column name of customer"},
 		{"shop", "SELECT 1 FROM customer WHERE name = ‘Ann’", "straight quotes"},

@@ -36,8 +36,10 @@ func TestPagesRefuseMisreadValues(t *testing.T) {
 			ann.has(ann.get(path, refused, "_dialect", name, "_table", "inv", "_has."+column, ">= "+text), want)
 			ann.has(ann.get(path, refused, "_dialect", name, "x", text, "sql", "SELECT sum(n) FROM inv i WHERE i."+column+">=:x"), want)
 			ann.has(ann.post(path, refused, "_dialect", name, "x", text, "sql", "UPDATE inv SET "+column+"=:x"), want)
-			ann.has(ann.post(row, 0, "table", "inv", "match", "id=1", "column", column, "value", text), want)
-			ann.has(ann.post(row, 0, "table", "inv", "do", "insert", "value.id", "3", "value."+column, text), want)
+			if column == "due" { // TestTypedNumbers has the amounts
+				ann.has(ann.post(row, 0, "table", "inv", "match", "id=1", "column", column, "value", text), want)
+				ann.has(ann.post(row, 0, "table", "inv", "do", "insert", "value.id", "3", "value."+column, text), want)
+			}
 
 			if warned {
 				ann.has(ann.post(path, 0, "_dialect", name, "x", text, "sql", "INSERT INTO inv (id, "+column+") VALUES (3, :x)"), "may be misread")

@@ -105,7 +105,7 @@ func (e *execution) runFirst(ctx context.Context, sql string, about storage.SQLD
 
 	done.Statements++
 	if done.Statements > MaxWriteStatements {
-		return &storage.SQLError{State: "54000", Message: fmt.Sprintf("more than %d statements", MaxWriteStatements), Hint: "use 'trivet sql' or /api/v1/sql"}
+		return &storage.SQLError{State: "54000", Message: fmt.Sprintf("more than %d statements", MaxWriteStatements), Hint: "run them in parts, or import them as an .sql file"}
 	}
 
 	sql = syntax.Read(e.lexicalDialect(), sql[:len(sql)-len(about.Rest)]).Text

@@ -44,7 +44,7 @@ func Hint(f Failure, in Databases) string {
 	}
 
 	a.tokens = syntax.Tokens(a.statement)
-	for _, advise := range []func() string{a.ofForm, a.ofDate, a.ofName, a.ofSyntax} {
+	for _, advise := range []func() string{a.ofForm, a.ofDate, a.ofQuotes, a.ofName, a.ofSyntax} {
 		if hint := advise(); hint != "" {
 			return hint
 		}

@@ -110,7 +110,7 @@ func (a adviser) ofColumn(name string) string {
 	isQuoted := slices.ContainsFunc(a.tokens, func(t syntax.Token) bool { return t.Kind == syntax.Quoted && t.Value() == name })
 	switch near := nearest(name, firsts(named)); {
 	case near != "" && near != name:
-		return fmt.Sprintf("Perhaps you meant the column %s of %s", a.written(near), of(named, near))
+		return fmt.Sprintf("Perhaps you meant the column %s of %s", a.written(near), of(named, near)) + a.onQuotes(near)
 	case near != "":
 		return fmt.Sprintf("that is a column of %s; write the name or alias of that table before it", of(named, near))
 	case a.isResult(name):
@@ -145,6 +145,14 @@ func (a adviser) written(name string) string {
 	return syntax.Identifier(name)
 }
 
+// onQuotes returns the end of a proposal of a name that needs quotes, or "".
+func (a adviser) onQuotes(name string) string {
+	if a.written(name) == name {
+		return ""
+	}
+	return "; type the double quotes too"
+}
+
 // maxSearched limits the other databases in which a table is looked for.
 const maxSearched = 20
 
@@ -154,12 +162,12 @@ func (a adviser) ofTable(name string) string {
 	case near == name:
 		return "write " + a.written(near) + " without a schema or a database before it"
 	case strings.EqualFold(near, name):
-		return "Perhaps you meant the table " + a.written(near)
+		return "Perhaps you meant the table " + a.written(near) + a.onQuotes(near)
 	}
 
 	var hints []string
 	if near != "" {
-		hints = append(hints, "Perhaps you meant the table "+a.written(near))
+		hints = append(hints, "Perhaps you meant the table "+a.written(near)+a.onQuotes(near))
 	}
 	if view := nearest(name, mailViews()); a.Database != storage.MailDatabase && (strings.EqualFold(view, name) || view != "" && near == "") {
 		hints = append(hints, "for your mail, write "+mailview.Schema+"."+view)

@@ -9,22 +9,28 @@ const find = (selector) => /** @type {HTMLElement | null} */ (document.querySele
 let scrolled = null;
 
 addEventListener("submit", ({ target }) => {
-  const rows = /** @type {Element} */ (target).matches("#open, #edit") ? find(".result") : null;
+  const rows = /** @type {Element} */ (target).matches("#rows") ? find(".result") : null;
   scrolled = rows && { left: rows.scrollLeft, top: rows.scrollTop };
 });
 
 function reveal() {
   if (scrolled) find(".result")?.scrollTo(scrolled);
   scrolled = null;
-  find(".editor, .preview")?.scrollIntoView({ block: "nearest", inline: "nearest" });
+  (find(".preview") ?? find(".editor") ?? find(".added"))?.scrollIntoView({ block: "nearest", inline: "nearest" });
   const field = find(".editor [autofocus]");
   if (field instanceof HTMLInputElement) field.select();
 }
 document.addEventListener("tv:shown", reveal);
 
 addEventListener("keydown", (e) => {
-  if (!(e.target instanceof Element && e.target.closest(".editor"))) return;
-  if (e.key === "Escape") find('.editor [form="open"]')?.click();
+  if (!(e.target instanceof Element)) return;
+  if (e.key === "Enter" && e.target.matches(".new-row input")) {
+    e.preventDefault(); // the form's default button saves only the open cell
+    find(".new-row .primary")?.click();
+  }
+
+  if (!e.target.closest(".editor")) return;
+  if (e.key === "Escape") find('.editor [value="cancel"]')?.click();
   if (e.key === "Enter" && (e.ctrlKey || e.metaKey)) {
     e.preventDefault();
     find(".editor .primary")?.click();

@@ -124,8 +124,8 @@ class Editor {
     this.form._saved?.remove();
     for (const field of this.saveForm?.querySelectorAll("input") ?? []) {
       if (field.name === "name" || field.name === "replaces") field.value = "";
-      field.checked = false;
     }
+    for (const kept of this.saveForm?.querySelectorAll(".kept") ?? []) kept.remove();
   }
 
   /** restore puts the rest of the draft around the page's statement. */
