@@ -32,6 +32,7 @@ func (n *Node) mountWebmail() (err error) {
 		Memory: n.Memory,
 
 		Service:     n.mail,
+		Replies:     n.Store.People,
 		Scheduled:   later.New(n.Store),
 		Corrections: &correction.Service{Store: n.Store, Now: n.Now, Log: n.Log},
 		Calendars:   n.calendars.Service,

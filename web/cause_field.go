@@ -185,6 +185,7 @@ var causingFields = map[string]string{
 	"mail.problem-logo":           "logo0",
 	"mail.problem-rule":           "value",
 	"mail.problem-signature":      "signature",
+	"mail.problem-vacation-over":  "until",
 	"mail.problem-vacation":       "text",
 	"restore.newer":               "to",
 	"second.used":                 "code",

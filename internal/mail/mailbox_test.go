@@ -14,14 +14,14 @@ func TestMailboxes(t *testing.T) {
 	f.Must(f.ann.RenameMailbox(f.ctx, id, "Taxes"))
 	ref := f.put(f.ann, "Taxes", "a", "")
 	f.wantError("not empty", f.ann.DeleteMailbox(f.ctx, id), ErrNotEmpty)
-	f.wantError("empty it", errorOf(f.ann.Empty(f.ctx, id)), ErrNoMailbox)
+	f.wantError("empty it", errorOf(f.ann.Empty(f.ctx, id, 0)), ErrNoMailbox)
 	f.wantError("inbox", f.ann.RenameMailbox(f.ctx, f.mailbox(f.ann, "INBOX"), "X"), ErrSpecialMailbox)
 	f.wantError("sent", f.ann.DeleteMailbox(f.ctx, f.mailbox(f.ann, "Sent")), ErrSpecialMailbox)
 
 	f.Must(f.Store.DeleteMailbox(f.ctx, f.ann.Account.ID, "Trash"))
 	moves := must(f.ann.MoveToUse(f.ctx, storage.UseTrash, ref.Selection()))
-	f.want("moves", moves, []Moved{{id, Selection{f.mailbox(f.ann, "Trash"), []uint32{1}}}})
-	f.want("emptied", must(f.ann.Empty(f.ctx, moves[0].To.Mailbox)), 1)
+	f.want("moves", moves, []Moved{{From: id, To: Selection{f.mailbox(f.ann, "Trash"), []uint32{1}}}})
+	f.want("emptied", must(f.ann.Empty(f.ctx, moves[0].To.Mailbox, 0)), 1)
 	f.Must(f.ann.DeleteMailbox(f.ctx, id))
 }
 

@@ -2,6 +2,7 @@ package mail
 
 import (
 	"context"
+	"slices"
 
 	"trivet/internal/mail/acl"
 	"trivet/internal/mail/guest"
@@ -12,6 +13,8 @@ import (
 type Moved struct {
 	From int64
 	To   Selection
+	// Unscheduled lists the moved drafts that waited to be sent. [User.Reschedule] undoes that.
+	Unscheduled []Unscheduled
 }
 
 // Move moves messages into a mailbox, and skips those that are there already. It moves nothing if
@@ -59,15 +62,32 @@ func (u *User) move(
 		}
 	}
 	for i, s := range selections {
-		to, err := u.service.move(guest.With(ctx, u.Account.ID, owners[i]), s, dests[owners[i]])
-		if len(to.UIDs) > 0 {
-			moves = append(moves, Moved{s.Mailbox, to})
+		moved, err := u.moveFrom(guest.With(ctx, u.Account.ID, owners[i]), s, dests[owners[i]])
+		if len(moved.To.UIDs) > 0 {
+			moves = append(moves, moved)
 		}
 		if err != nil {
 			return moves, err
 		}
 	}
 	return moves, nil
+}
+
+// moveFrom moves messages of one mailbox, and takes them out of the user's outbox.
+func (u *User) moveFrom(ctx context.Context, s Selection, dest int64) (Moved, error) {
+	waiting, err := u.scheduledAmong(ctx, s)
+	if err != nil {
+		return Moved{}, err
+	}
+
+	moved := Moved{From: s.Mailbox}
+	moved.To, err = u.service.move(ctx, s, dest)
+	if err != nil || len(moved.To.UIDs) == 0 {
+		return moved, err
+	}
+
+	moved.Unscheduled, err = u.unschedule(ctx, waiting)
+	return moved, err
 }
 
 // Delete deletes messages permanently, and returns how many it deleted.
@@ -92,9 +112,9 @@ func (u *User) Delete(ctx context.Context, selections ...Selection) (deleted int
 	return deleted, nil
 }
 
-// Empty permanently deletes all messages of a Trash or Junk mailbox, and returns how many it
-// deleted. Any other mailbox gives [ErrNoMailbox].
-func (u *User) Empty(ctx context.Context, mailbox int64) (int, error) {
+// Empty permanently deletes the messages of a Trash or Junk mailbox, and returns how many it deleted.
+// Unless nextUID is 0, it leaves those from that UID on. Any other mailbox gives [ErrNoMailbox].
+func (u *User) Empty(ctx context.Context, mailbox int64, nextUID uint32) (int, error) {
 	b, err := u.authorize(ctx, mailbox, MayRemove)
 	if err != nil {
 		return 0, err
@@ -105,6 +125,10 @@ func (u *User) Empty(ctx context.Context, mailbox int64) (int, error) {
 	all, err := u.service.selectAll(ctx, mailbox)
 	if err != nil {
 		return 0, err
+	}
+	if nextUID != 0 {
+		seen, _ := slices.BinarySearch(all.UIDs, nextUID)
+		all.UIDs = all.UIDs[:seen]
 	}
 	return u.Delete(ctx, all)
 }

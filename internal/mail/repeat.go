@@ -16,10 +16,16 @@ import (
 // has the same, so any node recognises it by the outbox and by Sent. The empty value matches nothing.
 type SendingID string
 
-// NewSendingID returns the SendingID for the digest of a request. draftID is the Message-ID that the
-// draft had so far, by which [User.FindDraft] still finds it.
-func NewSendingID(draftID string, digest [sha256.Size]byte) SendingID {
-	return SendingID(fmt.Sprintf("%s%x@", derivedPrefix(draftID), digest[:12]))
+// FormID returns how the SendingIDs of one form begin, and so matches all that the form has sent. draftID is
+// the Message-ID that the draft had so far, by which [User.FindDraft] still finds it.
+func FormID(draftID, form string) SendingID {
+	digest := sha256.Sum256([]byte(form))
+	return SendingID(fmt.Sprintf("%s%x", derivedPrefix(draftID), digest[:4]))
+}
+
+// With completes a [FormID] with the digest of a request.
+func (id SendingID) With(digest [sha256.Size]byte) SendingID {
+	return SendingID(fmt.Sprintf("%s%x@", id, digest[:8]))
 }
 
 // derivedPrefix returns how each SendingID of a draft begins.
@@ -31,9 +37,12 @@ func derivedPrefix(draftID string) string {
 // At returns the Message-ID for a message from an address.
 func (id SendingID) At(address string) string { return string(id) + textutil.DomainOf(address) + ">" }
 
-func (id SendingID) names(m Message) bool {
-	return strings.HasPrefix(m.ParseEnvelope().MessageID, string(id))
+// Matches reports whether a Message-ID is derived from the id.
+func (id SendingID) Matches(messageID string) bool {
+	return id != "" && strings.HasPrefix(messageID, string(id))
 }
+
+func (id SendingID) names(m Message) bool { return id.Matches(m.ParseEnvelope().MessageID) }
 
 // Submitted returns the first entry of the outbox whose message has an id. It returns a zero entry if
 // the message is among the newest in Sent, and nil if it was never submitted, or recalled or refused.

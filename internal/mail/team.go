@@ -3,6 +3,9 @@ package mail
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
 
 	"trivet/storage"
 )
@@ -48,6 +51,7 @@ func (t Team) Take(ctx context.Context, previous int64) error {
 	if err != nil {
 		return err
 	}
+	defer t.user.announceWork(ctx, t.thread.Mailbox)
 	return t.user.store.Assign(ctx, owner, ids, previous, t.user.Account.ID)
 }
 
@@ -57,6 +61,7 @@ func (t Team) Release(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer t.user.announceWork(ctx, t.thread.Mailbox)
 	return t.user.store.Assign(ctx, owner, ids, t.user.Account.ID, 0)
 }
 
@@ -66,6 +71,7 @@ func (t Team) AddNote(ctx context.Context, text string) error {
 	if err != nil {
 		return err
 	}
+	defer t.user.announceWork(ctx, t.thread.Mailbox)
 	return t.user.store.AddMessageNote(ctx, owner, ids[len(ids)-1], t.user.Account.ID, text)
 }
 
@@ -75,6 +81,7 @@ func (t Team) RemoveNote(ctx context.Context, note int64) error {
 	if err != nil {
 		return err
 	}
+	defer t.user.announceWork(ctx, t.thread.Mailbox)
 	return t.user.store.RemoveMessageNote(ctx, owner, t.user.Account.ID, note)
 }
 
@@ -107,4 +114,73 @@ func (u *User) Assignments(ctx context.Context, s Selection) ([]storage.Assignme
 		return nil, err
 	}
 	return u.store.Assignments(ctx, b.AccountID, ids)
+}
+
+// colleaguesIn returns the other accounts that work in a mailbox: its owner, and those that it is shared with.
+func (u *User) colleaguesIn(ctx context.Context, mailbox int64) (colleagues []storage.Account, _ error) {
+	b, err := u.authorize(ctx, mailbox, MayRead)
+	if err != nil {
+		return nil, err
+	}
+	grants, err := u.store.Grants(ctx, mailbox)
+	if err != nil || len(grants) == 0 {
+		return nil, err
+	}
+
+	owner, err := u.store.Account(ctx, b.AccountID)
+	if err != nil {
+		return nil, err
+	}
+	colleagues = append(colleagues, owner)
+	for _, g := range grants {
+		a, err := u.store.AccountByAddress(ctx, g.Identifier)
+		if err == nil && a.ID != owner.ID {
+			colleagues = append(colleagues, a)
+		} else if ignoreNotFound(err) != nil && storage.KindOf(err) != storage.KindInvalid { // "anyone" is no address
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(colleagues, func(a storage.Account) bool { return a.ID == u.Account.ID }), nil
+}
+
+// prefWork is a preference of a shared mailbox's owner. It gets a new value after each assignment, note and
+// scheduled reply. Those change no mailbox, so they would neither wake [User.Watch] nor change [User.WorkState].
+const prefWork = "mail.teamwork"
+
+// announceWork tells colleagues' pages of work in a mailbox, if that is shared. After a failure, they show
+// the work with the next change.
+func (u *User) announceWork(ctx context.Context, mailbox int64) {
+	b, err := u.authorize(ctx, mailbox, MayRead)
+	if err != nil {
+		return
+	}
+
+	grants, err := u.store.Grants(ctx, mailbox)
+	if err == nil && len(grants) > 0 {
+		err = u.store.SetPreference(ctx, b.AccountID, prefWork, rand.Text())
+	}
+	if err != nil {
+		u.service.log.Debug("cannot announce work in a shared mailbox", "error", err)
+	}
+}
+
+// WorkState returns a text that changes with the user's outbox, and with the teamwork in the mail of some accounts.
+func (u *User) WorkState(ctx context.Context, accounts []int64) (string, error) {
+	entries, err := u.store.Outbox(ctx, u.Account.ID)
+	if err != nil {
+		return "", err
+	}
+
+	var state []any
+	for _, o := range entries {
+		state = append(state, o.ID, o.Problem)
+	}
+	for _, account := range accounts {
+		preferences, err := u.store.Preferences(ctx, account)
+		if err != nil {
+			return "", err
+		}
+		state = append(state, preferences[prefWork])
+	}
+	return fmt.Sprintln(state...), nil
 }

@@ -43,6 +43,7 @@ type view struct {
 	storage.ArchiveFound
 	Domains  []string
 	Searched bool
+	Problem  string
 }
 
 func (p pages) search(w http.ResponseWriter, r *http.Request, v *web.Visit) (err error) {
@@ -56,12 +57,17 @@ func (p pages) search(w http.ResponseWriter, r *http.Request, v *web.Visit) (err
 	if data.Searched {
 		data.ArchiveFound, err = p.store.Archive.Search(r.Context(), v.Account.ID,
 			data.ArchiveQuery)
-		if err != nil {
-			return err
-		}
 	}
-	return p.shell.Render(w, r, v,
-		web.View{Title: "archive.title", Page: p.page, Data: data, Narrow: true})
+
+	page := web.View{Title: "archive.title", Page: p.page, Narrow: true}
+	if kind := storage.KindOf(err); kind == storage.KindInvalid || kind == storage.KindNotFound {
+		page.Refusal, page.Status, data.Searched = err, web.StatusOf(err), false
+		data.Problem, _ = v.Wrong(err)
+	} else if err != nil {
+		return err
+	}
+	page.Data = data
+	return p.shell.Render(w, r, v, page)
 }
 
 // number parses an integer form field. It returns 0 if the field is missing or invalid.

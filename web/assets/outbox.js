@@ -54,7 +54,7 @@ async function send(entry) {
   if ((await probe()) !== entry.account) return;
   const body = bodyOf(entry.fields);
   body.set("queued", "1"); // nobody is there to answer questions
-  await put({ ...entry, problem: text.unknown });
+  await put({ ...entry, problem: text.unknown, posted: Date.now() });
   const answer = await fetch(entry.url, { method: "POST", body });
   if (answer.ok) return remove(entry).then(() => say(text.sent));
   await put({ ...entry, problem: await problemIn(answer) });
@@ -67,9 +67,23 @@ const flush = () => locked(async () => {
   }
 });
 
+// A form whose answer was lost may have arrived, or still be arriving. So the server is asked, for a while.
+const patience = 10000;
+async function stillOpen(entry) {
+  if (!entry.posted || entry.account !== account) return true;
+  const answer = await fetch(entry.check).catch(() => {});
+  if (answer?.status === 204) return void (await remove(entry));
+  if (answer?.status !== 404 || Date.now() - entry.posted > patience) return true;
+  setTimeout(show, 1000);
+}
+
 async function show() {
-  const { held } = await navigator.locks.query(), entries = await all();
-  const rows = entries.filter(({ id }) => !held.some(({ name }) => name === id)).map((entry) => {
+  const { held } = await navigator.locks.query(), left = [];
+  for (const entry of await all()) {
+    if (!held.some(({ name }) => name === entry.id) && (await stillOpen(entry))) left.push(entry);
+  }
+  const entries = await all();
+  const rows = left.map((entry) => {
     const row = template.content.firstElementChild.cloneNode(true);
     row.id = "unsent-" + entry.id;
     row.dataset.extra = "";
@@ -94,7 +108,8 @@ async function show() {
 function entryOf(form, data) {
   const typed = [...form.querySelectorAll("input:not([type]), textarea, [contenteditable]")]
     .filter((field) => !field.hidden).map((field) => data.get(field.name) ?? field.innerText);
-  return { account, url: form.action, fields: [...data], typed: typed.filter(Boolean).join("\n") };
+  const check = `${form.dataset.sent}?${new URLSearchParams({ once: data.get("once"), letter: data.get("letter") })}`;
+  return { account, check, url: form.action, fields: [...data], typed: typed.filter(Boolean).join("\n") };
 }
 
 const copies = new WeakMap(); // the id of each form's copy, until the form is queued
@@ -112,7 +127,7 @@ export function localCopy(form) {
     // A form that was being sent may have arrived, so it is not reopened unasked.
     async write(sending) {
       [sessionStorage.copy, localStorage.unsent] = [id, text.logout];
-      const state = sending ? { problem: text.unknown } : { problem: form.dataset.unsaved, page: location.href };
+      const state = sending ? { problem: text.unknown, posted: Date.now() } : { problem: form.dataset.unsaved, page: location.href };
       const entry = { ...entryOf(form, new FormData(form)), id, ...state };
       await stored((forms) => (copies.has(form) ? forms.put(entry) : forms.delete(id)));
     },

@@ -12,6 +12,7 @@ import (
 	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
+	"trivet/web/internal/question"
 )
 
 // action is a request to change the selected messages.
@@ -223,19 +224,33 @@ func (a *action) snooze(ctx context.Context) (err error) {
 }
 
 func (a *action) delete(ctx context.Context) error {
+	if err := a.ask("mail.delete-confirm"); err != nil {
+		return err
+	}
+
 	_, err := a.mailUser.Delete(ctx, a.selected...)
 	return err
 }
 
+// empty leaves the mail that has come since the list was shown.
 func (a *action) empty(ctx context.Context) (err error) {
-	a.result.Count, err = a.mailUser.Empty(ctx, parseID(a.request.PostFormValue("to")))
+	if err := a.ask("mail.empty-confirm"); err != nil {
+		return err
+	}
+
+	mailbox := parseID(a.request.PostFormValue("to"))
+	a.result.Count, err = a.mailUser.Empty(ctx, mailbox, parseHorizon(a.request.PostFormValue("horizon"))[mailbox])
 	return err
+}
+
+func (a *action) ask(key string) error {
+	return question.Ask(a.request, question.Question{Text: a.visit.T(key), Button: "mail.do-delete", Back: backPath(a.request)})
 }
 
 // undo reverses the moves that [actionResult.addUndo] recorded.
 func (a *action) undo(ctx context.Context) error {
 	var all []service.Moved
-	for _, value := range a.request.PostForm["undo"] {
+	for _, value := range slices.DeleteFunc(slices.Clone(a.request.PostForm["undo"]), isSchedule) {
 		name, origin, _ := strings.Cut(value, "~")
 		mailbox, ranges, ok := parseRanges(name)
 		if !ok || len(name) > maxUndo {
@@ -258,6 +273,7 @@ func (a *action) undo(ctx context.Context) error {
 	}
 	err := a.recordMoves(ctx, all)
 	a.result.Undo = nil
+	a.reschedule(ctx, all)
 	return err
 }
 

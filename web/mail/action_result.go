@@ -18,7 +18,7 @@ type actionResult struct {
 	Count  int    // of conversations
 	Into   int64  // the folder that they were moved to
 	// Undo has the values for the undo form. For a move, each is the name of the messages at their
-	// new place, a tilde, and the id of the mailbox that they came from.
+	// new place, a tilde, and the id of the mailbox that they came from. See also [scheduleName].
 	Undo     []string
 	OutboxID int64     // outbox entry of a message that can still be recalled
 	Until    time.Time // when the messages return or are sent
@@ -33,10 +33,23 @@ const maxUndo = 4000
 // uncountedResults are the results whose texts have no number.
 var uncountedResults = []string{"gone", "sent", "recalled", "apart", "discarded", "left", "unquoted",
 	"scheduled", "taken", "receipt", "template", "answered", "unanswered", "applied", "kept", "canceled", "released",
-	"already-sent", "already-scheduled"}
+	"already-sent", "already-scheduled", "rescheduled", "unscheduled", "dismissed", "template-bare"}
 
 // Counted reports whether the result's text has a number.
 func (a *actionResult) Counted() bool { return !slices.Contains(uncountedResults, a.Action) }
+
+// UndoPath returns where the form with Undo is posted.
+func (a *actionResult) UndoPath() string {
+	switch a.Action {
+	case "answered":
+		return "/mail/invitation/undo"
+	case "discarded":
+		return "/mail/compose/restore"
+	case "dismissed":
+		return "/mail/challenged/" + idText(parseID(a.Undo[0])) + "/dismiss"
+	}
+	return "/mail/act"
+}
 
 // text returns the sentence that reports the result, or "" if there is none.
 func (a *actionResult) text(v *web.Visit, folders folderList) string {
@@ -53,8 +66,11 @@ func (a *actionResult) text(v *web.Visit, folders folderList) string {
 	if len(a.blocked) > 0 {
 		text += " · " + v.T("mail.blocked-senders", strings.Join(a.blocked, ", "))
 	}
+	if slices.ContainsFunc(a.Undo, isSchedule) {
+		text += " · " + v.T("mail.did-canceled")
+	}
 	if !a.Until.IsZero() {
-		text += " " + v.Moment(a.Until)
+		text += " " + momentWithZone(v, a.Until)
 	}
 	return text
 }
@@ -63,6 +79,9 @@ func (a *actionResult) text(v *web.Visit, folders folderList) string {
 func (a *actionResult) addUndo(moves []service.Moved) {
 	for _, moved := range moves {
 		a.Undo = append(a.Undo, selectionName(moved.To)+"~"+idText(moved.From))
+		for _, draft := range moved.Unscheduled {
+			a.Undo = append(a.Undo, scheduleName(draft))
+		}
 	}
 }
 

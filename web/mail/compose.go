@@ -33,6 +33,11 @@ type composeForm struct {
 	Field    string // the field that Problem is about, if any
 	Refused  bool   // the reason why an earlier attempt to send failed
 	Reminded string // the reminders that were shown, and are not shown again
+	Carried  string // carriedFiles or carriedMessage, while a forward has files and no stored draft
+	When     string // the typed time for sending
+	Template string // the typed name for a template
+	Replaces bool   // Problem asks whether to replace that template
+	Other    string // the path of the version that another window has saved, if Problem is about that
 
 	// showForm fills the rest.
 	Identities  []identity
@@ -145,9 +150,6 @@ func (m *composer) compose(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	if err != nil {
 		return err
 	}
-	if c.Draft() != "" { // a reload must not save another draft
-		return redirect(w, r, c.Path())
-	}
 	return m.showForm(w, r, v, c, http.StatusOK)
 }
 
@@ -196,7 +198,7 @@ func (m *composer) editDraft(w http.ResponseWriter, r *http.Request, v *web.Visi
 	}
 	if entry, waiting := outbox[ref.UID]; waiting {
 		outdated := refName(ref) != q.Get("draft") // an old URL must not stop the message
-		if entry.Problem == "" && (outdated || entry.Due.After(m.now().Add(UndoTime))) {
+		if entry.Problem == "" && (outdated || !askedByPerson(r) || entry.Due.After(m.now().Add(UndoTime))) {
 			return redirect(w, r, messagePath(ref))
 		}
 		c.Source = cmp.Or(sourceOf(entry), c.Source)

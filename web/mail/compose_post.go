@@ -12,6 +12,7 @@ import (
 	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
+	"trivet/web/mail/richtext"
 )
 
 // postedDraft is a draft that came from the compose form.
@@ -22,6 +23,15 @@ type postedDraft struct {
 	forked, orphaned bool
 	unquoted         bool // the message to be quoted has been deleted
 	blank            bool // nothing has been written or attached
+
+	newer    *draft        // the other window's version, if forked and not orphaned
+	pictures []string      // of the stored draft, if a form without the editor has changed its text
+	inserted *mailTemplate // or nil
+}
+
+func (d *postedDraft) close() {
+	d.draft.close()
+	d.inserted.close()
 }
 
 // handleForm saves, sends or discards the draft in the compose form.
@@ -55,9 +65,9 @@ func (m *composer) handleForm(w http.ResponseWriter, r *http.Request, v *web.Vis
 	case "edit-quote":
 		err = d.editQuotation()
 	case "template":
-		err = m.insertTemplate(ctx, v, d.draft, argument)
-	case "keep":
-		err = m.saveTemplate(ctx, v, d.draft, r.PostFormValue("template"))
+		err = m.insertTemplate(r, v, d, argument)
+	case "unpicture":
+		err = m.removePictures(ctx, v, d.draft)
 	}
 	if err == nil {
 		err = d.save(ctx, m.user(v), m.now())
@@ -65,6 +75,9 @@ func (m *composer) handleForm(w http.ResponseWriter, r *http.Request, v *web.Vis
 	if err != nil {
 		d.draftBody = posted // the form must show all that the stored draft would send
 		return m.showUnsaved(w, r, v, d, err)
+	}
+	if do == "keep" {
+		return m.keepTemplate(w, r, v, d, argument == cmp.Or(d.Template, d.Subject))
 	}
 	return redirect(w, r, d.pathAfter(do))
 }
@@ -80,6 +93,8 @@ func (d *postedDraft) pathAfter(do string) string {
 		return withResult(path, "apart")
 	case d.unquoted:
 		return withResult(path, "unquoted")
+	case d.inserted != nil && d.inserted.Bare:
+		return withResult(path, "template-bare")
 	case do == "keep":
 		return withResult(path, "template")
 	}
@@ -91,7 +106,8 @@ func (d *postedDraft) pathAfter(do string) string {
 func (m *composer) readForm(r *http.Request, v *web.Visit) (*postedDraft, error) {
 	field := r.PostFormValue
 	d := &postedDraft{composeForm: composeForm{Source: field("source"), Reminded: field("reminded"),
-		Back: field("back"), Quoted: parseID(field("quoted"))}}
+		Back: field("back"), Quoted: parseID(field("quoted")), Carried: field("carried"),
+		When: field("when"), Template: oneLine(field("template"))}}
 	d.draft = &draft{
 		From: mail.Address{Name: v.Account.Name,
 			Address: cmp.Or(strings.TrimSpace(field("from")), v.Account.Address)},
@@ -128,6 +144,14 @@ func (m *composer) readForm(r *http.Request, v *web.Visit) (*postedDraft, error)
 	}
 	d.blank = len(d.Files) == 0 && !strings.Contains(d.HTML, "<img") &&
 		oneLine(d.To+d.Cc+d.Bcc+d.Subject+d.Text) == oneLine(identity{from}.signatureText())
+	if field("html") != "" || d.blank {
+		return d, nil
+	}
+
+	if err := m.doEditorsWork(r, v, d, identities, identity{from}); err != nil {
+		d.close()
+		return nil, err
+	}
 	return d, nil
 }
 
@@ -159,13 +183,23 @@ func (d *postedDraft) addStored(r *http.Request, u *service.User) error {
 	}
 	if d.forked = stored.stored != ref; !d.forked {
 		d.stored, d.ID = ref, stored.ID
+	} else {
+		d.newer = stored
 	}
 	d.Files, d.quote, d.source = stored.Files, stored.quote, stored.source
 	// Without JavaScript there is no editor. The formatting stays unless the text was changed.
-	if r.PostFormValue("html") == "" && strings.ReplaceAll(d.Text, "\r\n", "\n") == stored.Text {
+	switch {
+	case r.PostFormValue("html") != "":
+	case d.hasTextOf(stored):
 		d.HTML = stored.HTML
+	default:
+		d.pictures = richtext.Pictures(stored.HTML)
 	}
 	return nil
+}
+
+func (d *draft) hasTextOf(other *draft) bool {
+	return strings.ReplaceAll(d.Text, "\r\n", "\n") == other.Text
 }
 
 // discard saves the posted draft and moves it to Trash, so that undoing restores the last keystroke.
@@ -213,10 +247,12 @@ func (m *composer) showUnsaved(
 	switch storage.KindOf(err) {
 	case storage.KindNoQuorum, storage.KindUnavailable, storage.KindUnknown:
 		status, d.Problem = http.StatusServiceUnavailable, v.T("mail.not-saved")
-	case storage.KindInvalid, storage.KindOverQuota, storage.KindTooLarge, storage.KindDiskFull:
-		d.Problem, _ = v.Wrong(err)
 	default:
-		return err
+		if web.StatusOf(err) == http.StatusInternalServerError {
+			m.log.Error("cannot save a draft", "error", err)
+			status, err = http.StatusInternalServerError, web.NewPhrase("problem.internal")
+		}
+		d.Problem, _ = v.Wrong(translate(err))
 	}
 	if d.forked && d.stored == (service.Ref{}) { // the next attempt looks for its files again
 		d.stored, d.ID = parseRef(r.PostFormValue("draft")), r.PostFormValue("letter")

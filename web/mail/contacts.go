@@ -15,6 +15,7 @@ import (
 	"trivet/storage"
 	"trivet/storage/message"
 	"trivet/web"
+	"trivet/web/internal/question"
 	"trivet/web/mail/query"
 )
 
@@ -134,6 +135,10 @@ func (m *Room) changeContacts(w http.ResponseWriter, r *http.Request, v *web.Vis
 	case do == "save":
 		err = m.saveContacts(r, v, []person{typed}, false)
 	case do == "remove":
+		q := question.Question{Text: typed.Shown() + ": " + v.T("mail.delete-confirm"), Button: "mail.remove", Back: r.URL.Path}
+		if err := question.Ask(r, q); err != nil {
+			return err
+		}
 		done, err = "removed", m.saveContacts(r, v, []person{typed}, true)
 	case do == "import" || file != http.NoBody: // the button follows the file in the form
 		b.Import, err = m.importContacts(r, v, file)

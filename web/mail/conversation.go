@@ -27,6 +27,7 @@ type conversation struct {
 	Omitted   int           // messages beyond [MaxThread]
 	copies    []messageView // of Messages, which are not shown
 	Drafts    []draftLink   // the visitor's unfinished replies
+	Scheduled []draftLink   // the replies that wait to be sent, also those of colleagues
 	Folder    folder        // of the requested message
 	Selection string        // names its messages in forms
 	Flagged   bool          // one of the messages is flagged
@@ -45,9 +46,8 @@ type conversation struct {
 
 // draftLink leads to a draft.
 type draftLink struct {
-	Path, Preview string
+	Path, Preview string // Path is empty for a colleague's
 	Date          time.Time
-	answers       string // the name of a message
 }
 
 // messageRun is a sequence of messages in a conversation.
@@ -80,14 +80,8 @@ func (c *conversation) Runs() []messageRun {
 	return runs
 }
 
-// ReplyTo returns the name of the message that the buttons below the conversation answer: the last
-// that has an unfinished reply, or else the requested one.
-func (c *conversation) ReplyTo() string {
-	if len(c.Drafts) > 0 {
-		return c.Drafts[len(c.Drafts)-1].answers
-	}
-	return c.Name
-}
+// Last returns the message above the buttons that answer and forward.
+func (c *conversation) Last() *messageView { return &c.Messages[len(c.Messages)-1] }
 
 // Collapsed reports whether any message is not shown in full.
 func (c *conversation) Collapsed() bool {
@@ -162,6 +156,12 @@ func (m *reader) readConversation(
 	if err != nil {
 		return nil, err
 	}
+	if len(messages) == 0 { // moved meanwhile
+		return nil, service.ErrNoMessage
+	}
+	if err := c.addScheduled(ctx, u, messages); err != nil {
+		return nil, err
+	}
 	c.Omitted = max(0, len(thread)-MaxThread)
 	c.addDrafts(messages, p.List.replies)
 	open := []service.Ref{ref}
@@ -211,9 +211,24 @@ func (c *conversation) addDrafts(messages []service.Message, replies map[string]
 			linked[d] = true
 			path := withParameters(draftPath(d.Ref(), sourceName(m.Ref(), service.MarkAnswered)),
 				url.Values{"id": {d.ParseEnvelope().MessageID}, "back": {c.Here}})
-			c.Drafts = append(c.Drafts, draftLink{path, d.Preview, d.InternalDate, refName(m.Ref())})
+			c.Drafts = append(c.Drafts, draftLink{path, d.Preview, d.InternalDate})
 		}
 	}
+}
+
+// addScheduled lists the waiting replies to some messages, except one that is among those.
+func (c *conversation) addScheduled(ctx context.Context, u *service.User, messages []service.Message) error {
+	replies, err := u.ScheduledReplies(ctx, c.Folder.ID)
+	for _, reply := range replies {
+		switch d := reply.Draft; {
+		case !slices.ContainsFunc(messages, reply.Answers):
+		case d == nil:
+			c.Scheduled = append(c.Scheduled, draftLink{Preview: reply.Author, Date: reply.Due})
+		case !slices.ContainsFunc(messages, func(m service.Message) bool { return m.Ref() == d.Ref() }):
+			c.Scheduled = append(c.Scheduled, draftLink{permalink(d.Ref(), d.MessageID), d.Preview, reply.Due})
+		}
+	}
+	return err
 }
 
 // readWork reads what the outbox is doing with a draft, or what colleagues are doing with the
@@ -238,7 +253,7 @@ func (c *conversation) readWork(
 	selection.UIDs = selection.UIDs[max(0, len(selection.UIDs)-MaxSelected):]
 	work, err := u.Team(selection).Read(ctx)
 	if work != nil {
-		c.Team = &teamwork{work, selectionName(selection)}
+		c.Team = &teamwork{Teamwork: work, Selection: selectionName(selection)}
 	}
 	return err
 }

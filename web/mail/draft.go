@@ -141,10 +141,15 @@ func (d *draft) save(ctx context.Context, u *service.User, date time.Time) error
 		return err
 	}
 	d.stored = ref
-	for i := range d.Files {
-		d.Files[i].At = readable.ChildNumber("", i+1) // the body is the first part
-	}
+	d.numberFiles()
 	return nil
+}
+
+// numberFiles gives the files the numbers that they have in the stored draft.
+func (b *draftBody) numberFiles() {
+	for i := range b.Files {
+		b.Files[i].At = readable.ChildNumber("", i+1) // the body is the first part
+	}
 }
 
 // openDraft reads a message of the user's own as a draft. The caller must close it.

@@ -68,5 +68,6 @@ func refusalText(v *web.Visit, err error) string {
 		}
 		return refusal.Text
 	}
-	return err.Error()
+	text, _ := v.Wrong(translate(err))
+	return text
 }

@@ -2,6 +2,7 @@ package mail
 
 import (
 	"context"
+	"time"
 
 	service "trivet/internal/mail"
 	"trivet/storage"
@@ -21,22 +22,58 @@ type arrivalEvent struct {
 // watch wakes a page's event stream when the visitor's mail changes.
 func (m *backend) watch(v *web.Visit) (<-chan struct{}, func()) {
 	ctx, stop := context.WithCancel(context.Background())
-	return m.user(v).Watch(ctx), stop
+	changed := m.user(v).Watch(ctx)
+	if m.challenged == nil {
+		return changed, stop
+	}
+
+	wake := make(chan struct{}, 1)
+	go m.pollChallenged(ctx, v, changed, wake)
+	return wake, stop
+}
+
+// challengePoll is how often a stream looks for challenged mail, whose arrival changes no mailbox.
+const challengePoll = 10 * time.Second
+
+// pollChallenged passes each change on to wake, and adds those of the visitor's challenged mail.
+func (m *backend) pollChallenged(ctx context.Context, v *web.Visit, changed <-chan struct{}, wake chan<- struct{}) {
+	tick := time.NewTicker(challengePoll)
+	defer tick.Stop()
+
+	var known []int64
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+		case <-tick.C:
+			waiting, err := m.challenged.WaitingIDs(ctx, v.Account.ID)
+			if err != nil || len(waiting)+len(known) == 0 {
+				continue
+			}
+			known = waiting
+		}
+
+		select {
+		case wake <- struct{}{}:
+		default:
+		}
+	}
 }
 
 // eventSender returns the function that sends a stream the changes since its last call.
 func (m *backend) eventSender(v *web.Visit) func(context.Context, *web.Stream) error {
 	state, nextUID := "", uint32(0)
 	return func(ctx context.Context, s *web.Stream) error {
-		folders, err := m.folders(ctx, v)
-		if err != nil || folders.State() == state {
+		p, err := m.commonParts(ctx, v)
+		if err != nil || p.State() == state {
 			return err
 		}
-		inbox := folders.inbox()
+		inbox := p.Folders.inbox()
 		if state == "" {
 			nextUID = inbox.UIDNext
 		}
-		state = folders.State()
+		state = p.State()
 		if err := s.Send("state", state); err != nil {
 			return err
 		}

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 
 	service "trivet/internal/mail"
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -18,6 +18,23 @@ type folder struct {
 	Label string // a key of the catalogue, or the last level of the name
 	Sign  string // the folder's icon
 	rank  int    // in the side bar; folders of equal rank are sorted by name
+
+	MayMove destinations
+}
+
+// destinations says into which of its owner's standard folders the visitor may move a folder's messages.
+type destinations struct{ Inbox, Archive, Junk, Trash bool }
+
+func (d destinations) or(other destinations) destinations {
+	return destinations{d.Inbox || other.Inbox, d.Archive || other.Archive, d.Junk || other.Junk, d.Trash || other.Trash}
+}
+
+// destinationsOf looks for each standard folder. One of the visitor's own is created if it is missing.
+func destinationsOf(b service.Mailbox, all service.Mailboxes) destinations {
+	may := func(use storage.SpecialUse) bool {
+		return b.Owner == "" || b.Rights.Has(service.MayRemove) && all.ByUse(b.AccountID, use).Rights.Has(acl.Add)
+	}
+	return destinations{may(service.UseInbox), may(storage.UseArchive), may(storage.UseJunk), may(storage.UseTrash)}
 }
 
 // standardFolders are the folders that every account has, in the order of the side bar.
@@ -42,12 +59,6 @@ func newFolder(b service.Mailbox) folder {
 	}
 	return folder{Mailbox: b, Label: b.Name[strings.LastIndex(b.Name, storage.Delimiter)+1:],
 		Sign: "folder", rank: len(standardFolders)}
-}
-
-// virtualFolder stands for a list that spans folders. It offers every action; the service checks
-// each.
-func virtualFolder(label, sign string) folder {
-	return folder{Mailbox: service.Mailbox{Rights: storage.RightsAll}, Label: label, Sign: sign}
 }
 
 // Path returns the path of the folder's list.
@@ -116,6 +127,7 @@ func (m *backend) folders(ctx context.Context, v *web.Visit) (folderList, error)
 	all := make(folderList, len(mailboxes))
 	for i, b := range mailboxes {
 		all[i] = newFolder(b)
+		all[i].MayMove = destinationsOf(b, mailboxes)
 	}
 	slices.SortStableFunc(all, func(a, b folder) int {
 		return cmp.Or(strings.Compare(a.Owner, b.Owner), cmp.Compare(a.rank, b.rank),
@@ -199,12 +211,10 @@ func (all folderList) Editable() map[string]folderList {
 	return byOwner
 }
 
-// State returns a value that differs after any change, because modification sequences and ids only
-// grow.
-func (all folderList) State() string {
-	sum := uint64(0)
+// accounts returns the owners of the folders.
+func (all folderList) accounts() (ids []int64) {
 	for _, f := range all {
-		sum += f.HighestModSeq + uint64(f.ID)
+		ids = append(ids, f.AccountID)
 	}
-	return strconv.FormatUint(sum, 10)
+	return slices.Compact(ids)
 }

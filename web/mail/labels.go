@@ -9,6 +9,7 @@ import (
 	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
+	"trivet/web/internal/question"
 	"trivet/web/mail/label"
 	"trivet/web/mail/query"
 )
@@ -30,6 +31,15 @@ func (m *backend) editLabels(
 		return m.store.SetPreference(ctx, v.Account.ID, prefLabels, edited)
 	}
 	return nil
+}
+
+// LinkedLabels returns the account's labels and those in the list, which may have come with an import, a
+// mail client or a colleague.
+func (p *pageData) LinkedLabels() label.Set {
+	if p.List == nil {
+		return p.Labels
+	}
+	return p.List.withRowLabels(p.Labels)
 }
 
 // addLabel adds a label to the account's list.
@@ -71,6 +81,11 @@ func (m *settingsPages) changeLabels(r *http.Request, v *web.Visit) error {
 	if removed == "" {
 		l, _ := label.New(r.PostFormValue("label")) // addLabel checks it
 		return m.addLabel(ctx, v, l)
+	}
+
+	text := label.Label(removed).Name() + ": " + v.T("mail.label-confirm")
+	if err := question.Ask(r, question.Question{Text: text, Button: "mail.remove", Back: r.URL.Path}); err != nil {
+		return err
 	}
 	if err := m.user(v).RemoveKeyword(ctx, removed); err != nil {
 		return err

@@ -32,9 +32,10 @@ const (
 type listing struct {
 	replies map[string]*service.Message // the visitor's drafts, by the Message-ID that they answer
 
-	// Name names the list in forms: the id of a folder, listStarred, listAll, or searchPrefix and
-	// a query.
+	// Name names the list in forms: its Kind, after its Scope if that is a shared mailbox.
 	Name    string
+	Kind    string // the id of a folder, listStarred, listAll, or searchPrefix and a query
+	Scope   scope
 	Folder  folder // its ID is 0 if the list spans folders
 	Path    string // URL of the first page
 	Order   listOrder
@@ -55,21 +56,28 @@ type listing struct {
 func (m *backend) newListing(
 	ctx context.Context, v *web.Visit, folders folderList, name string,
 ) (*listing, error) {
-	l := &listing{Name: name, Path: "/mail/" + name, query: service.Query{Conversations: true}}
-	wanted := searchedFolders(v, folders, "")
-	switch text, isSearch := strings.CutPrefix(name, searchPrefix); {
+	within, kind, err := folders.cutScope(name)
+	if err != nil {
+		return nil, err
+	}
+
+	l := &listing{Name: name, Kind: kind, Scope: within, Path: within.Path("/mail/" + kind),
+		query: service.Query{Conversations: true}}
+	wanted := folders.where(func(f folder) bool { return within.names(v, "", f) })
+	switch text, isSearch := strings.CutPrefix(kind, searchPrefix); {
 	case isSearch:
 		return l, m.searchFor(ctx, v, folders, l, text)
-	case name == listStarred:
-		l.Folder = virtualFolder("mail.starred", "star")
+	case kind == listStarred:
+		l.Folder = within.virtualFolder("mail.starred", "star", wanted)
 		l.query.Mailboxes, l.query.Filter = wanted.ids(), filter.Flag(storage.FlagFlagged)
-	case name == listAll:
-		l.Folder = virtualFolder("mail.all-mail", "all-mail")
+	case kind == listAll:
+		l.Folder = within.virtualFolder("mail.all-mail", "all-mail", wanted)
 		l.query.Mailboxes = slices.DeleteFunc(wanted, folder.Drafts).ids()
 	default:
-		if l.Folder = folders.ByID(parseID(name)); l.Folder.ID == 0 {
+		if l.Folder = folders.ByID(parseID(kind)); l.Folder.ID == 0 {
 			return nil, web.ErrNotFound
 		}
+		l.Scope = l.Folder.scope()
 		// Drafts are listed singly, because each is edited and scheduled by itself.
 		l.Path, l.query = l.Folder.Path(), service.Query{Mailboxes: []int64{l.Folder.ID},
 			Conversations: !l.Folder.Drafts(), RaiseReturned: l.Folder.Inbox()}
@@ -79,11 +87,16 @@ func (m *backend) newListing(
 
 // requestedList returns the name of the list that a request's URL is in.
 func requestedList(r *http.Request) string {
+	within := ""
+	if account := parseID(r.URL.Query().Get("of")); account != 0 {
+		within = scopePrefix + idText(account) + " "
+	}
+
 	switch kind, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/mail/"), "/"); kind {
 	case "search":
-		return searchPrefix + r.URL.Query().Get("q")
+		return within + searchPrefix + r.URL.Query().Get("q")
 	case listStarred, listAll:
-		return kind
+		return within + kind
 	}
 	return idText(parseID(r.PathValue("mailbox")))
 }
@@ -137,7 +150,7 @@ func (m *reader) pageWithList(r *http.Request, v *web.Visit, open service.Ref) (
 		return nil, err
 	}
 	return p, cmp.Or(l.addExcerpts(ctx, u), l.addOutbox(ctx, u), l.addSnoozeTimes(ctx, u),
-		l.addAssignees(ctx, u))
+		l.addAssignees(ctx, u), l.addScheduledReplies(ctx, u))
 }
 
 // find runs the query for the list's page. It turns to the last page if the list has become too

@@ -39,7 +39,7 @@ func (l *listing) OrderKey() string {
 	if l.Searched() {
 		return "search"
 	}
-	return l.Name
+	return l.Kind
 }
 
 // chosenOrder returns the order of a list by the account's preferences.

@@ -1,10 +1,13 @@
 package mail
 
 import (
+	"context"
 	"fmt"
+	"hash/fnv"
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"time"
 
 	"trivet/internal/mail/acl"
@@ -30,8 +33,9 @@ type pageData struct {
 	now     time.Time         // in the visitor's zone
 	orders  url.Values        // see prefOrder
 
-	Groupware   bool // calendars and contacts have their own pages
-	Unconfirmed int  // challenged messages that wait for the account
+	Groupware   bool    // calendars and contacts have their own pages
+	Unconfirmed []int64 // the challenged messages that wait for the account
+	work        string  // see [service.User.WorkState]
 
 	Preview    *preview
 	List       *listing
@@ -44,37 +48,57 @@ type pageData struct {
 	Challenged *challengedPage
 }
 
-// newPage reads the parts that every page has.
+// newPage reads the parts that every page has, with the result of the last action.
 func (m *backend) newPage(r *http.Request, v *web.Visit) (*pageData, error) {
-	p := &pageData{Pane: "item", Result: parseActionResult(r), now: m.now().In(v.Zone),
-		Groupware: m.calendars != nil}
-	prefs, err := m.store.Preferences(r.Context(), v.Account.ID)
+	p, err := m.commonParts(r.Context(), v)
+	if err != nil {
+		return nil, err
+	}
+
+	p.Result = parseActionResult(r)
+	m.nameBlocked(r.Context(), v, p.Result, p.Folders)
+	return p, nil
+}
+
+func (m *backend) commonParts(ctx context.Context, v *web.Visit) (*pageData, error) {
+	p := &pageData{Pane: "item", now: m.now().In(v.Zone), Groupware: m.calendars != nil}
+	prefs, err := m.store.Preferences(ctx, v.Account.ID)
 	if err != nil {
 		return nil, err
 	}
 	p.Labels, p.Compact = label.Parse(prefs[prefLabels]), prefs[prefDensity] != ""
 	p.Images = imagePolicyOf(prefs)
 	p.orders, _ = url.ParseQuery(prefs[prefOrder]) // a list without a valid entry has the default
-	away, err := m.store.Vacation(r.Context(), v.Account.ID)
+	away, err := m.store.Vacation(ctx, v.Account.ID)
 	if err != nil {
 		return nil, err
 	}
 	if away.Active(p.now) {
 		p.Away = &away
 	}
-	p.Folders, err = m.folders(r.Context(), v)
+	p.Folders, err = m.folders(ctx, v)
 	if err != nil {
 		return nil, err
 	}
 
-	if m.challenged != nil {
-		if p.Unconfirmed, err = m.challenged.Count(r.Context(), v.Account.ID); err != nil {
-			return nil, err
-		}
+	if p.Unconfirmed, err = m.unconfirmed(ctx, v, prefs); err != nil {
+		return nil, err
 	}
-
-	m.nameBlocked(r.Context(), v, p.Result, p.Folders)
+	if p.work, err = m.user(v).WorkState(ctx, p.Folders.accounts()); err != nil {
+		return nil, err
+	}
 	return p, nil
+}
+
+// State returns a value that differs after any change of mail, folders, labels or work, so that an open page
+// knows when to reload.
+func (p *pageData) State() string {
+	digest := fnv.New64a()
+	fmt.Fprintln(digest, p.Labels, p.Unconfirmed, p.work, p.Away != nil)
+	for _, f := range p.Folders {
+		fmt.Fprintln(digest, f.ID, f.HighestModSeq, f.Name, f.Rights)
+	}
+	return strconv.FormatUint(digest.Sum64(), 10)
 }
 
 func (m *backend) render(

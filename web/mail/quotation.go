@@ -109,8 +109,8 @@ func (m *composer) quoteBody(
 	return b, nil
 }
 
-// addQuotation quotes the source of a draft that has no stored version. If the source has been
-// moved, it is found by the id of its content.
+// addQuotation quotes the source of a draft that has no stored version, and adds the files that a forward
+// carries. If the source has been moved, it is found by the id of its content.
 func (m *composer) addQuotation(ctx context.Context, v *web.Visit, d *postedDraft) error {
 	u := m.user(v)
 	ref, mark := parseSource(d.Source)
@@ -125,8 +125,19 @@ func (m *composer) addQuotation(ctx context.Context, v *web.Visit, d *postedDraf
 	} else if err != nil {
 		return err
 	}
-	body, err := m.quoteBody(v, original, mark)
-	d.quote, d.source, d.Source = body.quote, original, sourceName(ref, mark)
+
+	d.source, d.Source = original, sourceName(ref, mark)
+	body := draftBody{Files: make([]draftFile, 1)}
+	if d.Carried == carriedMessage {
+		body.Files[0], err = attachedMessage(original)
+	} else {
+		body, err = m.quoteBody(v, original, mark)
+	}
+
+	if d.quote = body.quote; d.Carried != "" {
+		d.Files = body.Files
+		d.numberFiles()
+	}
 	return err
 }
 

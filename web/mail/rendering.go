@@ -16,7 +16,7 @@ import (
 	"trivet/web/mail/richtext"
 )
 
-// maxDecoration is the size in bytes above which an image is also listed as an attachment.
+// maxDecoration is the size in bytes above which an image with a name is also listed as an attachment.
 const maxDecoration = 32 << 10
 
 // rendering builds the display of a message's body, and of the messages attached to it.
@@ -47,7 +47,7 @@ func (r *rendering) display(ctx context.Context, p bodyPlan) (d display, err err
 	slices.Sort(r.shown)
 	photos := slices.DeleteFunc(p.inline, func(n numberedPart) bool {
 		_, shown := slices.BinarySearch(r.shown, n.part.BodyOffset)
-		return shown && decodedSize(n.part) <= maxDecoration
+		return shown && (decodedSize(n.part) <= maxDecoration || n.part.Filename() == "")
 	})
 	for _, n := range append(p.files, photos...) {
 		found, err := attachmentsOf(r.body, n, r.view.Path)

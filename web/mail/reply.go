@@ -102,7 +102,7 @@ func (d *draft) addCopies(list string) string {
 }
 
 // forwardForm begins a forward. With attach=1, or if it is too large to be quoted, the message
-// becomes an attachment. A forward with attachments is saved as a draft, which holds them.
+// becomes an attachment.
 func (m *composer) forwardForm(
 	r *http.Request, v *web.Visit, identities service.Identities,
 ) (*composeForm, error) {
@@ -123,9 +123,10 @@ func (m *composer) forwardForm(
 		c.draftBody, err = m.quoteBody(v, original, service.MarkForwarded)
 	}
 	if attach || errors.Is(err, quotation.ErrTooLarge) {
-		c.Files = make([]draftFile, 1)
+		c.Files, c.Carried = make([]draftFile, 1), carriedMessage
 		c.Files[0], err = attachedMessage(original)
 	} else {
+		c.Carried = carriedFiles
 		c.Text = "\n\n" + v.T("mail.forwarded-head", typedList(people(e.From)),
 			original.InternalDate.In(v.Zone).Format("2006-01-02 15:04"), subjectOf(e),
 			typedList(people(e.To))) + "\n\n" + c.Text
@@ -136,10 +137,17 @@ func (m *composer) forwardForm(
 	c.Text = from.signatureText() + c.Text
 	c.setSender(from)
 	if len(c.Files) == 0 {
-		return c, nil
+		c.Carried = ""
 	}
-	return c, c.save(r.Context(), m.user(v), m.now())
+	c.numberFiles()
+	return c, nil
 }
+
+// What a forward takes from its source when it is first saved.
+const (
+	carriedFiles   = "files"
+	carriedMessage = "message"
+)
 
 // withPrefix adds a prefix to a subject, unless that starts with one of the known ones.
 func withPrefix(prefix, subject string, known ...string) string {

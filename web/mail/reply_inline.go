@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	service "trivet/internal/mail"
@@ -41,20 +42,43 @@ func (m *composer) pageAround(r *http.Request, v *web.Visit, c *composeForm) (*p
 		return nil, err
 	}
 	source, _ := parseSource(c.Source)
-	address, err := url.Parse(withParameters(c.Back, url.Values{"show": {refName(source)}}))
-	if err != nil || requested == nil || r.URL.Query().Has("alone") {
+	if requested == nil || r.URL.Query().Has("alone") {
 		return m.newPage(r, v)
 	}
+	return m.reader.conversationAt(r, v, withParameters(c.Back, url.Values{"show": {refName(source)}}), requested)
+}
+
+// conversationAt returns the page of a message's conversation, for a request to another path than its own.
+func (m *reader) conversationAt(r *http.Request, v *web.Visit, path string, requested *service.Message) (*pageData, error) {
+	address, err := url.Parse(path)
+	if err != nil {
+		return m.newPage(r, v)
+	}
+
 	reading := r.Clone(r.Context())
 	reading.URL = address
 	reading.SetPathValue("mailbox", idText(requested.Mailbox))
-	p, err := m.reader.pageWithList(reading, v, requested.Ref())
+	p, err := m.pageWithList(reading, v, requested.Ref())
 	if err != nil {
 		return nil, err
 	}
 	p.Result = parseActionResult(r)
-	p.Thread, err = m.reader.readConversation(reading, v, p, requested)
+	p.Thread, err = m.readConversation(reading, v, p, requested)
 	return p, err
+}
+
+// newerMessage names the authors of a conversation's last message, and of the earlier one that a form is about.
+type newerMessage struct{ From, Answered string }
+
+// Newer returns nil unless the form answers or forwards a message that is not the last.
+func (p *pageData) Newer() *newerMessage {
+	source, _ := parseSource(p.Compose.Source)
+	messages := p.Thread.Messages
+	i := slices.IndexFunc(messages, func(m messageView) bool { return m.ref == source })
+	if i < 0 || i == len(messages)-1 {
+		return nil
+	}
+	return &newerMessage{p.Thread.Last().From.Shown(), messages[i].From.Shown()}
 }
 
 // findSource returns the sourceName of the message that a stored draft answers or forwards, or "".

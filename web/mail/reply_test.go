@@ -81,7 +81,7 @@ func TestUnfinishedReplyContinues(t *testing.T) {
 		fields.Set(hidden[1], html.UnescapeString(hidden[2]))
 	}
 	h.write(fields, nil)
-	h.hasNot(h.page(h.box("INBOX"))+h.page(reply), mark, words) // it waits to be sent
+	h.hasNot(h.page(h.box("INBOX"))+composeFields(h.page(reply), "").Get("text"), mark, words) // it waits to be sent
 }
 
 func TestForwardSeparatesTextParts(t *testing.T) {

@@ -3,6 +3,7 @@ package mail
 import (
 	"cmp"
 	"embed"
+	"errors"
 	"html/template"
 	"log/slog"
 	"net/http"
@@ -19,6 +20,7 @@ import (
 	"trivet/internal/mail/pdfchild"
 	"trivet/storage"
 	"trivet/web"
+	"trivet/web/internal/question"
 	"trivet/web/mail/sanitize"
 )
 
@@ -48,6 +50,7 @@ const (
 type Config struct {
 	Shell   *web.Shell
 	Store   Store
+	Replies AutoReplies
 	Service *service.Service // on the same store
 	Mover   Mover
 	Logger  *slog.Logger     // nil: slog.Default
@@ -86,6 +89,7 @@ type backend struct {
 	log        *slog.Logger
 	now        func() time.Time
 	page       *template.Template
+	questions  question.Page
 }
 
 // user returns the mail service as the visitor sees it.
@@ -109,6 +113,7 @@ type composer struct {
 // settingsPages shows and changes an account's settings, and imports and exports its mail.
 type settingsPages struct {
 	*backend
+	replies AutoReplies
 	mover   Mover
 	maxMbox int64 // MaxMbox, except in tests
 }
@@ -130,7 +135,7 @@ func newRoom(cfg Config) *Room {
 		backend:  b,
 		reader:   r,
 		composer: &composer{b, r},
-		settings: &settingsPages{backend: b, mover: cfg.Mover, maxMbox: MaxMbox},
+		settings: &settingsPages{backend: b, replies: cfg.Replies, mover: cfg.Mover, maxMbox: MaxMbox},
 	}
 }
 
@@ -141,6 +146,7 @@ func New(cfg Config) (*Room, error) {
 		return nil, err
 	}
 	m.page = m.shell.LazyPage(templates, "templates/*.html")
+	m.questions = question.NewPage(m.shell)
 	m.mountPages()
 	m.mountTransfers()
 	m.shell.Mount("GET "+imageproxy.Path+"{token}", web.Access{}, m.reader.serveImage)
@@ -176,11 +182,13 @@ func (m *Room) mountPages() {
 		"POST /mail/invitation/undo":            m.composer.undoAnswer,
 		"POST /mail/receipt":                    m.composer.answerReceipt,
 		"GET /mail/compose":                     m.composer.compose,
+		"GET /mail/compose/sent":                m.composer.confirmSent,
 		"POST /mail/compose/restore":            m.composer.restore,
 		"GET /mail/m/{mailbox}/{uid}/quotation": m.composer.serveQuotation,
 		"POST /mail/outbox/{id}/recall":         m.composer.recall,
 		"GET /mail/challenged":                  m.listChallenged,
 		"POST /mail/challenged/{id}/release":    m.releaseChallenged,
+		"POST /mail/challenged/{id}/dismiss":    m.dismissChallenged,
 		"GET /mail/scheduled":                   m.composer.listScheduled,
 		"POST /mail/scheduled/{id}/cancel":      m.composer.cancelScheduled,
 		"GET /mail/contacts":                    m.listContacts,
@@ -212,7 +220,7 @@ func (m *Room) mountTransfers() {
 	m.mount("GET /mail/export/{mailbox}", 0, ExportTime, m.settings.export)
 }
 
-// mount mounts a route for users, and translates its errors. A limit of 0 is the shell's default.
+// mount mounts a route for users, and translates its errors and asks its questions. A limit of 0 is the shell's default.
 func (m *Room) mount(pattern string, maxBody int64, timeout time.Duration, h web.Handler) {
 	if strings.HasPrefix(pattern, "GET ") {
 		timeout = max(timeout, memory.RequestTime)
@@ -220,7 +228,11 @@ func (m *Room) mount(pattern string, maxBody int64, timeout time.Duration, h web
 	edits := pattern == changeSettings
 	m.shell.Mount(pattern, web.Access{Role: web.User, Body: maxBody, Time: timeout, Edits: edits},
 		func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-			return translate(m.withinBudget(w, r, v, cmp.Or(maxBody, web.DefaultBody), h))
+			err := m.withinBudget(w, r, v, cmp.Or(maxBody, web.DefaultBody), h)
+			if q, asks := errors.AsType[*question.Question](err); asks {
+				return m.questions.Show(w, r, v, q)
+			}
+			return translate(err)
 		})
 }
 

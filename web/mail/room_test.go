@@ -114,7 +114,7 @@ func newHouseOn(t testing.TB, wrap func(*storage.Store) service.Store) *house {
 	if mail.Store == s { // a wrapper sees the reads only without the index
 		mail.Index = s.MailIndex
 	}
-	h.room, err = New(Config{Shell: server.Shell(), Store: s, Service: service.New(mail), Mover: h, Clock: h.clock, Logger: log,
+	h.room, err = New(Config{Shell: server.Shell(), Store: s, Replies: s.People, Service: service.New(mail), Mover: h, Clock: h.clock, Logger: log,
 		Scheduled: later.New(s), Corrections: &correction.Service{Store: s, Now: h.clock, Log: log}})
 	h.must(err)
 	h.serve(server)
@@ -502,8 +502,7 @@ func TestAnswering(t *testing.T) {
 	h.write(form, nil)
 	body = h.page("/mail/compose?forward=" + name)
 	h.has(body, "Fwd: plan", "Forwarded message", "a.bin", "First")
-	draft := regexp.MustCompile(`name="draft" value="([0-9.]+)"`).FindStringSubmatch(body)
-	h.write(url.Values{"do": {"send"}, "to": {"carol@x.example"}, "text": {"see below"}, "draft": {draft[1]}, "source": {name + ":$Forwarded"}}, nil)
+	h.write(with(composeFields(body, "send"), "to", "carol@x.example"), nil)
 	h.advance(UndoTime)
 	h.room.mail.ProcessDue(t.Context())
 	if len(h.sent) != 2 {
@@ -626,13 +625,13 @@ func TestSettings(t *testing.T) {
 		t.Errorf("filter: %d %s", status, body)
 	}
 	set("filters", url.Values{"do": {"add"}, "subject": {"win"}, "where": {"discard"}})
-	set("filters", url.Values{"do": {"up:1"}})
+	set("filters", url.Values{"do": {"up:" + h.ruleKey(1)}})
 	filters, err := h.store.Filters(t.Context(), h.ann.ID)
 	h.must(err)
 	if len(filters) != 2 || filters[0].Subject != "win" || !filters[0].Discard || filters[1].Mailbox != lists.ID || !filters[1].Flag {
 		t.Errorf("filters %+v", filters)
 	}
-	set("filters", url.Values{"do": {"remove:0"}})
+	set("filters", url.Values{"do": {"remove:" + h.ruleKey(0)}})
 	set("vacation", url.Values{"do": {"on"}, "subject": {"Away"}, "text": {"Back soon"}, "from": {"2026-12-24"}, "days": {"3"}})
 	v, err := h.store.Vacation(t.Context(), h.ann.ID)
 	h.must(err)

@@ -43,6 +43,8 @@ type row struct {
 	Returned   bool      // Date is the time at which its snooze ended
 	Refused    bool      // the row is a draft that could not be sent
 	Draft      bool      // the visitor has begun a reply
+	Replying   time.Time // when a reply of the visitor or a colleague is sent
+	MayMove    destinations
 
 	hits     []service.Ref     // the messages that put it into the list, in the list's order
 	messages []service.Message // the summarized ones, oldest first
@@ -54,7 +56,7 @@ func (r *row) lead() service.Ref { return r.hits[0] }
 // Tagged reports whether any tag precedes the subject.
 func (r *row) Tagged() bool {
 	return len(r.Labels) > 0 || r.Assignee != "" || !r.Due.IsZero() || r.Returned || r.Refused ||
-		r.Draft || r.Where.ID != 0
+		r.Draft || !r.Replying.IsZero() || r.Where.ID != 0
 }
 
 // Name returns the row's description for screen readers.
@@ -128,6 +130,7 @@ func (l *listing) summarize(
 		if m.Ref() == r.lead() {
 			r.ID, r.Path = conversationID(&m, in), l.pathOf(m.Ref(), m.MessageID)
 			r.Date, r.Preview, r.Subject = m.InternalDate, m.Preview, subjectOf(e)
+			r.MayMove = in.MayMove
 			r.Answered, r.Face = m.Has(storage.FlagAnswered), authorOf(e)
 			if in.outgoing() {
 				r.Face = cmp.Or(people(e.To)...)
@@ -213,6 +216,19 @@ func (l *listing) addOutbox(ctx context.Context, u *service.User) error {
 	for i := range l.Rows {
 		entry := outbox[l.Rows[i].lead().UID]
 		l.Rows[i].Due, l.Rows[i].Refused = entry.Due, entry.Problem != ""
+	}
+	return err
+}
+
+// addScheduledReplies marks the conversations whose answer waits to be sent.
+func (l *listing) addScheduledReplies(ctx context.Context, u *service.User) error {
+	replies, err := u.ScheduledReplies(ctx, l.Folder.ID)
+	for _, reply := range replies {
+		for i := range l.Rows {
+			if slices.ContainsFunc(l.Rows[i].messages, reply.Answers) {
+				l.Rows[i].Replying = reply.Due
+			}
+		}
 	}
 	return err
 }

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"trivet/rule"
 	"trivet/storage"
 	"trivet/web"
+	"trivet/web/internal/question"
 	"trivet/web/mail/label"
 	"trivet/web/mail/ruleform"
 )
@@ -44,13 +44,10 @@ func ruleKeys(rules []rule.Rule) []string {
 	return keys
 }
 
-// ruleIndex finds the rule with a key. The pages of earlier releases send an index instead.
+// ruleIndex finds the rule with a key.
 func ruleIndex(keys []string, key string) (int, bool) {
-	n, err := strconv.Atoi(key)
-	if err != nil {
-		n = slices.Index(keys, key)
-	}
-	return n, n >= 0 && n < len(keys)
+	n := slices.Index(keys, key)
+	return n, n >= 0
 }
 
 // rulesPage returns the page that the URL asks for, or the posted form with a row added or removed.
@@ -63,6 +60,9 @@ func (m *settingsPages) rulesPage(r *http.Request, v *web.Visit) (*rulesPage, er
 	form := ruleform.Read(r.Form)
 	switch n, stored := ruleIndex(p.Keys, p.Key); {
 	case r.PostForm.Has("match"):
+		if !stored && r.PostForm.Has("do") {
+			p.Key = "" // the edited rule is gone, so saving again adds this one
+		}
 		if group, row, remove := strings.Cut(r.PostFormValue("row"), "-"); remove {
 			form.RemoveRow(int(parseID(group)), int(parseID(row)))
 		} else if group != "" {
@@ -114,12 +114,15 @@ func (m *settingsPages) changeRules(r *http.Request, v *web.Visit) error {
 	switch n, valid := ruleIndex(keys, key); {
 	case verb == "add":
 		rules = append(rules, rule.Rule{})
-		rules[len(rules)-1], err = m.postedRule(r, v, folders)
+		rules[len(rules)-1], err = postedRule(r, folders)
+	case !valid && verb == "save":
+		return web.Refusal(storage.KindExists, "mail.problem-rule-changed")
 	case !valid:
 		return errRulesChanged
 	case verb == "save":
-		rules[n], err = m.postedRule(r, v, folders)
+		rules[n], err = postedRule(r, folders)
 	case verb == "remove":
+		err = question.Ask(r, question.Question{Text: v.T("mail.rule-confirm"), Button: "mail.remove", Back: rulesPath})
 		rules = slices.Delete(rules, n, n+1)
 	case verb == "switch":
 		rules[n].Disabled = !rules[n].Disabled
@@ -133,21 +136,24 @@ func (m *settingsPages) changeRules(r *http.Request, v *web.Visit) error {
 	if err != nil {
 		return err
 	}
-	return explainInvalid(m.store.SetRules(r.Context(), v.Account.ID, rules), "mail.problem-contact")
+
+	if err := m.store.SetRules(r.Context(), v.Account.ID, rules); err != nil {
+		return explainInvalid(err, "mail.problem-contact")
+	}
+	if l, named := label.New(r.PostFormValue("label")); named {
+		return m.addLabel(r.Context(), v, l)
+	}
+	return nil
 }
 
-func (m *settingsPages) postedRule(
-	r *http.Request, v *web.Visit, folders folderList,
-) (rule.Rule, error) {
+func postedRule(r *http.Request, folders folderList) (rule.Rule, error) {
 	form := ruleform.Read(r.PostForm)
 	one, problem := form.Rule()
 	switch {
 	case problem != nil:
 		return one, web.Refusal(storage.KindInvalid, "mail.problem-"+problem.Kind, problem.Text)
 	case form.Mailbox != 0 && folders.ByID(form.Mailbox).ID == 0:
-		return one, errRulesChanged
-	case one.Does(rule.Label):
-		return one, m.addLabel(r.Context(), v, label.Label(one.Action(rule.Label).Value))
+		return one, web.Refusal(storage.KindInvalid, "mail.problem-rule-folder")
 	}
 	return one, nil
 }

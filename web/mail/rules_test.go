@@ -18,6 +18,13 @@ func (h *house) deliver(text string) {
 	h.must(err)
 }
 
+// ruleKey returns the key of the rule at a place in the list.
+func (h *house) ruleKey(place int) string {
+	rules, err := h.store.Rules(h.t.Context(), h.ann.ID)
+	h.must(err)
+	return ruleKeys(rules)[place]
+}
+
 func TestRules(t *testing.T) {
 	h := newHouse(t)
 	const list = "List-Id: <go.example>\r\n"
@@ -35,10 +42,10 @@ func TestRules(t *testing.T) {
 	h.has(h.submit(422, rulesPath, form("do", "add", "forward", "nobody")...), `value="X-Kind"`)
 	h.has(h.submit(200, rulesPath, form("do", "add")...),
 		"and (Size over <strong>1 kB</strong> or X-Kind is present)")
-	h.submit(422, rulesPath, "do", "remove:0", "version", stale)
-	h.has(h.page(rulesPath+"?edit=1"), `value="go.example"`, `value="save:`)
-	h.submit(200, rulesPath, form("do", "save:1", "label", "Go", "continue", "1")...)
-	h.submit(200, rulesPath, "do", "down:0")
+	h.submit(422, rulesPath, "do", "remove:"+h.ruleKey(0), "version", stale)
+	h.has(h.page(rulesPath+"?edit="+h.ruleKey(1)), `value="go.example"`, `value="save:`)
+	h.submit(200, rulesPath, form("do", "save:"+h.ruleKey(1), "label", "Go", "continue", "1")...)
+	h.submit(200, rulesPath, "do", "down:"+h.ruleKey(0))
 
 	h.deliver(list + "From: boss@x.example\r\n\r\n" + strings.Repeat("long ", 300))
 	if it := h.items("Archive", 1)[0]; it.Keywords != "Go" || it.Flags != storage.FlagFlagged {
@@ -47,7 +54,7 @@ func TestRules(t *testing.T) {
 	page := h.submit(200, "/mail/rules/apply", "mailbox", idText(h.boxes["INBOX"].ID))
 	h.has(h.items("Archive", 2)[1].Keywords, "Go")
 	h.submit(200, "/mail/act", "do", "undo", "undo", h.value(page, "undo"))
-	h.submit(200, rulesPath, "do", "switch:0")
+	h.submit(200, rulesPath, "do", "switch:"+h.ruleKey(0))
 	h.deliver(list + "X-Kind: new\r\n\r\n")
 	h.items("INBOX", 3)
 }

@@ -28,6 +28,17 @@ func timePresets(now time.Time) []timePreset {
 // TimePresets returns the times for the page's menus.
 func (p *pageData) TimePresets() []timePreset { return timePresets(p.now) }
 
+// momentWithZone formats a time at which something will happen. Without script, the zone is the server's.
+func momentWithZone(v *web.Visit, t time.Time) string {
+	return v.Moment(t) + t.In(v.Zone).Format(" MST")
+}
+
+// Due is [momentWithZone] for templates.
+func (*pageData) Due(v *web.Visit, t time.Time) string { return momentWithZone(v, t) }
+
+// Zone returns the abbreviation of the zone in which the page's forms take times.
+func (p *pageData) Zone() string { return p.now.Format("MST") }
+
 // postedTime returns the preset with a name, or else the future time in the form's field "when".
 func (m *backend) postedTime(r *http.Request, v *web.Visit, name string) (time.Time, error) {
 	now := m.now().In(v.Zone)

@@ -134,3 +134,18 @@ func BenchmarkSearch(b *testing.B) {
 		})
 	}
 }
+
+func TestFoldersCanBeJoinedAndExcluded(t *testing.T) {
+	h := newHouse(t)
+	for _, folder := range []string{"Trash", "Sent", "Archive", "INBOX"} {
+		h.putLater(folder, note1(folder, folder, ""))
+	}
+	for text, want := range map[string]string{
+		"-in:inbox":            "Archive, Sent",
+		"in:inbox OR in:trash": "INBOX, Trash",
+		"in:all -in:sent text": "INBOX, Archive, Trash",
+	} {
+		h.hasNot(h.lists(searchPath(text), want), "searched for as text")
+	}
+	h.has(h.page(searchPath("in:sent OR word")), "was searched for as text")
+}

@@ -94,6 +94,10 @@ func (m *composer) review(
 	if d.orphaned { // it would be sent twice, or without the files that its form shows
 		return time.Time{}, objection{text: v.T("mail.did-apart")}
 	}
+	if m.changedElsewhere(r, v, d) {
+		d.Other = (&composeForm{draft: d.newer, Source: d.Source, Back: d.Back}).Path()
+		return time.Time{}, objection{text: v.T("compose.changed-elsewhere")}
+	}
 	if d.unquoted {
 		return time.Time{}, objection{text: v.T("mail.did-unquoted")}
 	}
@@ -137,7 +141,7 @@ func (d *draft) objectionTo(v *web.Visit, err error) objection {
 	case errors.Is(err, service.ErrTooManyRecipients):
 		return objection{field: "to", text: v.T("mail.problem-many", MaxRecipients)}
 	}
-	return objection{text: err.Error()}
+	return objection{text: refusalText(v, err)}
 }
 
 // fieldOf returns the name of the first field that is malformed or has an address, or "".

@@ -5,14 +5,14 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"trivet/internal/base/sidebar"
 	service "trivet/internal/mail"
+	"trivet/rule"
 	"trivet/storage"
 	"trivet/web"
+	"trivet/web/internal/question"
 )
 
 // settings is the data of the settings page.
@@ -24,10 +24,8 @@ type settings struct {
 	Rules      *rulesPage
 	Templates  []string
 	Shares     []share
-	Vacation   storage.Vacation
-	From       string // dates in the format of the form
-	Until      string
-	Days       int // between two automatic replies to a sender
+	Template   *mailTemplate // the one that is being read, or nil
+	Vacation   vacationForm
 	Moving     *Moving
 	Notes      []string  // about exports
 	Elsewhere  Elsewhere // the remote account as typed, without the password
@@ -149,14 +147,11 @@ func (m *settingsPages) readPart(r *http.Request, v *web.Visit, p *pageData, s *
 	case "filters":
 		s.Rules, err = m.rulesPage(r, v)
 	case "templates":
-		s.Templates, err = m.store.SnippetNames(ctx, v.Account.ID, snippetTemplate)
+		err = m.readTemplates(r, v, s)
 	case "sharing":
 		s.Shares, err = m.shares(ctx, v, p.Folders)
 	case "vacation":
-		const day = 24 * time.Hour
-		s.Vacation, err = m.store.Vacation(ctx, v.Account.ID)
-		s.From, s.Until = dayOf(s.Vacation.From, v.Zone), dayOf(s.Vacation.Until, v.Zone)
-		s.Days = int(cmp.Or(s.Vacation.Every/day, storage.DefaultVacationEvery/day))
+		s.Vacation, err = m.vacationForm(ctx, v)
 	case transferTab:
 		s.Moving, s.Largest = m.mover.Import(v.Account.ID), m.maxMbox
 		s.Notes = m.mover.ExportNotes(v.Account.ID)
@@ -168,13 +163,6 @@ func (m *settingsPages) readPart(r *http.Request, v *web.Visit, p *pageData, s *
 		return web.ErrNotFound
 	}
 	return err
-}
-
-func dayOf(t time.Time, zone *time.Location) string {
-	if t.IsZero() {
-		return ""
-	}
-	return t.In(zone).Format(time.DateOnly)
 }
 
 // change handles the forms of the settings.
@@ -201,6 +189,8 @@ func (m *settingsPages) change(w http.ResponseWriter, r *http.Request, v *web.Vi
 	case storage.KindInvalid, storage.KindExists, storage.KindNotFound, storage.KindHasChildren,
 		storage.KindTooLarge:
 		return m.showSettings(w, r, v, err, http.StatusUnprocessableEntity)
+	case storage.KindNoQuorum, storage.KindUnavailable, storage.KindUnknown, storage.KindDiskFull:
+		return m.showSettings(w, r, v, err, web.StatusOf(err))
 	}
 	if err != nil {
 		return err
@@ -221,40 +211,6 @@ func (m *settingsPages) changeReading(r *http.Request, v *web.Visit) error {
 	return m.store.SetPreference(r.Context(), v.Account.ID, prefDensity, r.PostFormValue("density"))
 }
 
-func (m *settingsPages) changeVacation(r *http.Request, v *web.Visit) error {
-	n := storage.Vacation{Address: v.Account.Address}
-	if r.PostFormValue("do") == "off" {
-		return m.store.SetVacation(r.Context(), n)
-	}
-	before, err := m.store.Vacation(r.Context(), v.Account.ID)
-	if err != nil {
-		return err
-	}
-	n.From, n.Until, n.Every = before.From, before.Until, before.Every // the form has only whole days
-	n.Subject = oneLine(r.PostFormValue("subject"))
-	n.Text = strings.ReplaceAll(r.PostFormValue("text"), "\r\n", "\n")
-	for name, into := range map[string]*time.Time{"from": &n.From, "until": &n.Until} {
-		if text := r.PostFormValue(name); text == "" {
-			*into = time.Time{}
-		} else if text != dayOf(*into, v.Zone) {
-			day, err := time.ParseInLocation(time.DateOnly, text, v.Zone)
-			if err != nil {
-				return web.Refusal(storage.KindInvalid, "admin.form-day", text)
-			}
-			*into = day
-		}
-	}
-	days, err := strconv.Atoi(r.PostFormValue("days"))
-	const maxDays = 365
-	if err != nil || days < 1 || days > maxDays || strings.TrimSpace(n.Text) == "" {
-		return web.Refusal(storage.KindInvalid, "mail.problem-vacation")
-	}
-	if every := time.Duration(days) * 24 * time.Hour; every != n.Every.Truncate(24*time.Hour) {
-		n.Every = every
-	}
-	return m.store.SetVacation(r.Context(), n)
-}
-
 // changeFolders creates, renames or deletes a folder.
 func (m *settingsPages) changeFolders(r *http.Request, v *web.Visit) (err error) {
 	ctx, u, name := r.Context(), m.user(v), strings.TrimSpace(r.PostFormValue("name"))
@@ -266,15 +222,39 @@ func (m *settingsPages) changeFolders(r *http.Request, v *web.Visit) (err error)
 	case "rename":
 		err = u.RenameMailbox(ctx, parseID(id), name)
 	case "delete":
-		err = u.DeleteMailbox(ctx, parseID(id))
+		err = m.deleteFolder(r, v, parseID(id))
 	default:
 		return &storage.Error{Op: "change a folder", Kind: storage.KindInvalid}
 	}
 	switch {
 	case errors.Is(err, service.ErrNoMailbox): // shown above the form, not as a missing page
-		return &storage.Error{Op: "change a folder", Kind: storage.KindNotFound}
+		return web.Refusal(storage.KindNotFound, "mail.folder-gone")
+	case storage.KindOf(err) == storage.KindExists:
+		return web.Refusal(storage.KindExists, "mail.folder-exists", name)
 	case errors.Is(err, service.ErrSpecialMailbox), errors.Is(err, service.ErrNotEmpty):
 		return err
 	}
 	return explainInvalid(err, "mail.problem-folder")
+}
+
+// deleteFolder deletes an empty folder. It asks first if one of its owner's rules moves mail there.
+func (m *settingsPages) deleteFolder(r *http.Request, v *web.Visit, id int64) error {
+	folders, err := m.folders(r.Context(), v)
+	if err != nil {
+		return err
+	}
+	f := folders.ByID(id)
+	rules, err := m.store.Rules(r.Context(), f.AccountID)
+	if err != nil {
+		return err
+	}
+
+	fillsIt := func(one rule.Rule) bool { return one.Action(rule.FileInto).Mailbox == id }
+	if f.Messages == 0 && slices.ContainsFunc(rules, fillsIt) {
+		q := question.Question{Text: v.T("mail.folder-in-rule", f.Name), Button: "mail.do-delete", Back: r.URL.Path}
+		if err := question.Ask(r, q); err != nil {
+			return err
+		}
+	}
+	return m.user(v).DeleteMailbox(r.Context(), id)
 }

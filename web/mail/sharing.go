@@ -11,6 +11,7 @@ import (
 	"trivet/internal/mail/acl"
 	"trivet/storage"
 	"trivet/web"
+	"trivet/web/internal/question"
 )
 
 // share is one colleague's access, as the settings show it.
@@ -47,6 +48,10 @@ func (m *settingsPages) changeSharing(r *http.Request, v *web.Visit) error {
 	if !known || grant.Mailbox == 0 && r.PostFormValue("mailbox") != "" {
 		return web.ErrNotFound
 	}
+	if err := question.Ask(r, question.Question{Text: v.T("mail.unshare-confirm", colleague), Button: "mail.unshare", Back: r.URL.Path}); err != nil {
+		return err
+	}
+
 	err := m.user(v).Share(opening.FromPage(r.Context(), v.Account.Address, r.PostForm), grant)
 	if errors.Is(err, service.ErrNoColleague) {
 		return web.Refusal(storage.KindInvalid, "mail.problem-colleague", grant.Address)

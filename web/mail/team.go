@@ -2,17 +2,21 @@ package mail
 
 import (
 	"net/http"
+	"net/url"
 	"strings"
 
 	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
+	"trivet/web/internal/question"
 )
 
 // teamwork is the panel above a conversation in a shared folder.
 type teamwork struct {
 	*service.Teamwork
 	Selection string
+
+	Typed, Problem string // a note that was refused, and why
 }
 
 // collaborate takes or releases a thread, or changes its notes.
@@ -25,8 +29,14 @@ func (m *Room) collaborate(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	case "release":
 		err = team.Release(ctx)
 	case "note":
-		err = team.AddNote(ctx, strings.TrimSpace(r.PostFormValue("note")))
+		if err := team.AddNote(ctx, strings.TrimSpace(r.PostFormValue("note"))); err != nil {
+			return m.refuseNote(w, r, v, err)
+		}
 	case "remove":
+		q := question.Question{Text: v.T("mail.note-confirm"), Button: "mail.remove", Back: backPath(r)}
+		if err := question.Ask(r, q); err != nil {
+			return err
+		}
 		err = team.RemoveNote(ctx, parseID(argument))
 	default:
 		return web.ErrNotFound
@@ -37,5 +47,40 @@ func (m *Room) collaborate(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	case storage.KindOf(err) == storage.KindExists:
 		return redirect(w, r, withResult(backPath(r), "taken"))
 	}
-	return explainInvalid(err, "mail.problem-note")
+	return err
+}
+
+// refuseNote shows the conversation with the note that was not added, wherever the conversation is now. If
+// it is gone, the error repeats the note.
+func (m *Room) refuseNote(w http.ResponseWriter, r *http.Request, v *web.Visit, refusal error) error {
+	note := r.PostFormValue("note")
+	p, err := m.conversationOf(r, v)
+	if err != nil || p.Thread == nil || p.Thread.Team == nil || !p.Thread.Folder.MayWrite() {
+		return web.Refusal(storage.KindOf(refusal), "mail.note-lost", note)
+	}
+
+	if isNotFound(refusal) {
+		refusal = web.NewPhrase("mail.note-moved")
+	}
+	p.Thread.Team.Typed = note
+	p.Thread.Team.Problem, _ = v.Wrong(explainInvalid(refusal, "mail.problem-note"))
+	return m.render(w, r, v, p, p.Thread.Subject, http.StatusUnprocessableEntity)
+}
+
+// conversationOf returns the page of the conversation from which a form was posted, by its permalink.
+func (m *Room) conversationOf(r *http.Request, v *web.Visit) (*pageData, error) {
+	back, err := url.Parse(backPath(r))
+	if err != nil {
+		return nil, err
+	}
+	content := parseID(back.Query().Get("m"))
+	ref, err := m.user(v).Locate(r.Context(), content)
+	if err != nil {
+		return nil, err
+	}
+	message, err := m.user(v).Message(r.Context(), ref)
+	if err != nil {
+		return nil, err
+	}
+	return m.reader.conversationAt(r, v, permalink(ref, content), &message)
 }

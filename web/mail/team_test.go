@@ -97,3 +97,69 @@ func TestSharedAddress(t *testing.T) {
 	h.share("edit", "")
 	h.hasNot(bob.page("/mail/compose"), "sales@example.org")
 }
+
+func TestTeamworkWakesOpenPages(t *testing.T) {
+	h := newHouse(t)
+	bob, name := h.colleague(), h.incoming(kimsOrder)
+	h.share("edit", "")
+	for _, do := range []string{"take:0", "note", "release"} {
+		before, changed := h.state(), h.room.mail.For(h.ann).Watch(t.Context())
+		bob.submit(200, "/mail/team", "do", do, "sel", name, "note", "Mine")
+		select {
+		case <-changed:
+		case <-time.After(time.Minute):
+			t.Fatalf("%s wakes no stream", do)
+		}
+		if h.state() == before {
+			t.Errorf("%s leaves the state at %s", do, before)
+		}
+	}
+}
+
+func TestRefusedNoteIsKept(t *testing.T) {
+	h := newHouse(t)
+	bob, name := h.colleague(), h.incoming(kimsOrder)
+	h.share("edit", "")
+	back := permalink(parseRef(name), h.items("INBOX", 1)[0].MessageID)
+	h.act(200, "archive", name)
+
+	page := bob.submit(422, "/mail/team", "do", "note", "sel", name, "note", "Call her", "back", back)
+	h.has(page, "has been moved", ">Call her</textarea>", messageName(h.boxes["Archive"].ID, 1))
+	h.share("none", "")
+	h.has(bob.submit(404, "/mail/team", "do", "note", "sel", name, "note", "Call her", "back", back), "Call her")
+}
+
+func TestListsCoverTheOpenSharedMailbox(t *testing.T) {
+	h := newHouse(t)
+	bob, name := h.colleague(), h.incoming(kimsOrder)
+	h.put("Trash", note1("Order of old", "2", ""))
+	h.act(200, "flag", name)
+	h.act(200, "label", name, "label", "Urgent")
+	h.share("read", "")
+
+	page := bob.page(h.box("INBOX"))
+	search := "/mail/search?of=" + h.value(page, "of") + "&q="
+	found := bob.lists(search+"order", "Order")
+	bob.hasNot(found, `value="archive"`, `value="trash"`)
+	bob.has(bob.page(submatch(`<a href="([^"]*)" data-focus="row`, found)), "My IBAN", `name="of"`)
+	bob.lists(search+"in:trash", "Order of old")
+	bob.lists(submatch(`href="([^"]*)" data-focus="starred"`, page), "Order")
+	bob.lists(submatch(`href="([^"]*)" data-focus="all"`, page), "Order")
+	bob.lists(submatch(`href="(/mail/search\?q=label[^"]*)"`, page), "Order")
+	bob.lists("/mail/starred", "")
+
+	h.share("none", "")
+	if r, _ := bob.get(search + "order"); r.StatusCode != http.StatusNotFound {
+		t.Errorf("a search after the share has ended: got %d, want 404", r.StatusCode)
+	}
+}
+
+func TestMovesAreOfferedWhereTheyAreAllowed(t *testing.T) {
+	h := newHouse(t)
+	bob := h.colleague()
+	h.incoming(kimsOrder)
+	h.share("edit", idText(h.boxes["INBOX"].ID))
+	bob.hasNot(bob.page(h.box("INBOX")+"/1"), `value="archive"`, `value="trash"`, `value="junk"`)
+	h.share("edit", "")
+	bob.has(bob.page(h.box("INBOX")+"/1"), `value="archive"`, `value="trash"`, `value="junk"`)
+}

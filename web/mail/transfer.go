@@ -187,6 +187,9 @@ func (m *settingsPages) showTransfer(
 	if failure, ok := errors.AsType[Hitch](err); ok {
 		return m.renderSettings(w, r, v, web.NewPhrase(failure.Key()), err, http.StatusUnprocessableEntity)
 	}
+	if storage.KindOf(err) == storage.KindInvalid {
+		return m.showSettings(w, r, v, err, http.StatusUnprocessableEntity)
+	}
 	if err == nil {
 		http.Redirect(w, r, "/mail/settings/"+transferTab, http.StatusSeeOther)
 	}

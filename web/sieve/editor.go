@@ -113,6 +113,7 @@ func (p *page) save(e *editor) error {
 	keepsLevel := e.Stored != "" && source == old.Source && (e.Name != old.Name || e.Active != old.Active)
 	if !keepsLevel {
 		if err := p.note("sieve.put", p.store.Put(p.ctx, p.account, e.Name, source)); err != nil {
+			p.undoRename(e, old.Name)
 			return err
 		}
 	}
@@ -125,6 +126,13 @@ func (p *page) save(e *editor) error {
 		return p.activate(e.Name)
 	}
 	return p.activate("")
+}
+
+// undoRename gives a script its name back, so that a refused form changes nothing.
+func (p *page) undoRename(e *editor, name string) {
+	if e.Stored != name && p.note("sieve.rename", p.store.Rename(p.ctx, p.account, e.Stored, name)) == nil {
+		e.Stored = name
+	}
 }
 
 // withLineEndsOf restores the line ends that a script had before it passed through the browser.

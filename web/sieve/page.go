@@ -17,6 +17,7 @@ import (
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/web"
+	"trivet/web/internal/question"
 )
 
 //go:embed templates assets
@@ -39,6 +40,7 @@ type Config struct {
 // Mount adds the pages.
 func Mount(cfg Config) error {
 	t := cfg.Shell.LazyPage(files, "templates/*.html")
+	questions := question.NewPage(cfg.Shell)
 	access := web.Access{Role: web.User, Body: 8 * sieve.MaxScriptBytes, Edits: true} // a line end takes 6 bytes
 	cfg.Shell.AddSettings(sidebar.Advanced, sidebar.Link{Path: listPath, Label: "sieve.title", First: true})
 	for pattern, act := range map[string]func(*page) (next string, err error){
@@ -51,9 +53,12 @@ func Mount(cfg Config) error {
 			if err := r.ParseForm(); err != nil {
 				return err
 			}
-			p := &page{cfg: &cfg, ctx: r.Context(), form: r.Form, visit: v,
+			p := &page{cfg: &cfg, request: r, ctx: r.Context(), form: r.Form, visit: v,
 				store: cfg.Store.Sieve, account: v.Account.ID, user: cfg.Mail.For(v.Account)}
 			next, err := act(p)
+			if q, asks := errors.AsType[*question.Question](err); asks {
+				return questions.Show(w, r, v, q)
+			}
 			if err != nil || next == "" {
 				return p.render(w, r, t, err)
 			}
@@ -67,6 +72,7 @@ func Mount(cfg Config) error {
 // page is one request, and the data of its template.
 type page struct {
 	cfg     *Config
+	request *http.Request
 	ctx     context.Context
 	form    url.Values
 	visit   *web.Visit
@@ -128,6 +134,10 @@ func (p *page) change() (string, error) {
 	case p.form.Has("activate"):
 		return listPath, p.activate(p.form.Get("activate"))
 	case p.form.Has("remove"):
+		q := question.Question{Text: p.visit.T("sieve.remove-sure", p.form.Get("remove")), Button: "mail.remove", Back: listPath}
+		if err := question.Ask(p.request, q); err != nil {
+			return "", err
+		}
 		return listPath, p.note("sieve.remove", p.store.Delete(p.ctx, p.account, p.form.Get("remove")))
 	}
 	return "", web.ErrNotFound

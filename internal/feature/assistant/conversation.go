@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"trivet/internal/mail"
 	"trivet/storage"
+	"trivet/web/mail/query"
 )
 
 type conversationInput struct {
@@ -69,7 +71,7 @@ func (c *caller) readConversation(ctx context.Context, in conversationInput) (me
 
 // ownMessage parses the id of a message in one of the user's own mailboxes.
 func (c *caller) ownMessage(ctx context.Context, id string) (ref mail.Ref, _ error) {
-	own, err := c.ownMailboxes(ctx, "anywhere")
+	own, err := c.ownMailboxes(ctx, query.Parse("in:anywhere", time.UTC))
 	if err != nil {
 		return ref, err
 	}

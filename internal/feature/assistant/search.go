@@ -1,7 +1,6 @@
 package assistant
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -88,23 +87,30 @@ func (c *caller) parseSearch(ctx context.Context, in searchInput) (q mail.Query,
 	q.Offset = int(in.Offset)
 	q.CountUpTo = q.Offset + q.Limit + 1
 
-	q.Mailboxes, err = c.ownMailboxes(ctx, parsed.In)
+	q.Mailboxes, err = c.ownMailboxes(ctx, parsed)
 	return q, err
 }
 
 // ownMailboxes returns the user's own mailboxes that the operator in: selects.
-func (c *caller) ownMailboxes(ctx context.Context, in string) (ids []int64, _ error) {
+func (c *caller) ownMailboxes(ctx context.Context, q query.Query) (ids []int64, _ error) {
 	all, err := c.Mail.For(c.account).Mailboxes(ctx)
-	for _, b := range all {
-		if b.AccountID == c.account.ID && selects(in, b) {
-			ids = append(ids, b.ID)
+	if err != nil {
+		return nil, err
+	}
+
+	all = slices.DeleteFunc(all, func(b mail.Mailbox) bool { return b.AccountID != c.account.ID })
+	for _, in := range q.Folders() {
+		if !slices.ContainsFunc(all, func(b mail.Mailbox) bool { return selects(in.Value, b) }) {
+			return nil, fmt.Errorf("the user has no folder %q of their own; query the view mail.mailbox for the names", in.Value)
 		}
 	}
 
-	if ids == nil {
-		err = cmp.Or(err, fmt.Errorf("the user has no folder %q of their own; query the view mail.mailbox for the names", in))
+	for _, b := range all {
+		if q.Searches(func(in string) bool { return selects(in, b) }) {
+			ids = append(ids, b.ID)
+		}
 	}
-	return ids, err
+	return ids, nil
 }
 
 func selects(in string, b mail.Mailbox) bool {

@@ -46,10 +46,9 @@ func (s *Service) Waiting(ctx context.Context, account int64) (all []storage.Kep
 	return all, nil
 }
 
-// Count returns how many messages wait for an account.
-func (s *Service) Count(ctx context.Context, account int64) (int, error) {
-	ids, err := s.Store.Challenged.WaitingFor(ctx, account)
-	return len(ids), err
+// WaitingIDs returns the ids of the messages that wait for an account.
+func (s *Service) WaitingIDs(ctx context.Context, account int64) ([]int64, error) {
+	return s.Store.Challenged.WaitingFor(ctx, account)
 }
 
 // Answer releases a copy, and all else that its sender has written to its accounts, the oldest first. A message

@@ -70,6 +70,25 @@ const tables = {
   removeColumn: () => column().forEach((c) => c.remove()),
 };
 
+/**
+ * Returns the editor's HTML with a mark where the caret was last, at which the server inserts a template.
+ * @param {HTMLElement} paper
+ * @param {Range} [caret]
+ */
+function markCursor(paper, caret) {
+  if (!caret || !paper.contains(caret.endContainer)) return paper.innerHTML;
+
+  const path = [];
+  for (let node = caret.endContainer; node !== paper; node = node.parentNode) {
+    path.unshift([...node.parentNode.childNodes].indexOf(node));
+  }
+  const copy = document.implementation.createHTMLDocument().importNode(paper, true);
+  const at = new Range();
+  at.setStart(path.reduce((node, i) => node.childNodes[i], copy), caret.endOffset);
+  at.insertNode(Object.assign(document.createElement("wbr"), { id: "cursor" }));
+  return copy.innerHTML;
+}
+
 /** edit puts an editor in front of the text field of a <mail-editor>. */
 export function edit(host) {
   const plain = host.querySelector("textarea[name=text]"), stored = host.querySelector("textarea[name=html]"), form = host.closest("form");
@@ -93,7 +112,7 @@ export function edit(host) {
     if (plain.value !== plain.defaultValue) for (const _ of plain.value.slice(0, plain.selectionEnd)) getSelection().modify("move", "forward", "character");
   }
   // What is typed goes along whenever the form is read, to be saved or to be sent.
-  form.addEventListener("formdata", (e) => e.formData.set("html", paper.innerHTML || "<br>"));
+  form.addEventListener("formdata", (e) => e.formData.set("html", markCursor(paper, caret) || "<br>"));
 
   // Another address has another signature. What was changed in the old one stays.
   const from = form.querySelector("select[name=from]"), asShown = (html) => Object.assign(document.createElement("div"), { innerHTML: html }).innerHTML;

@@ -9,7 +9,7 @@ import (
 	"trivet/web/mail/label"
 )
 
-// Filter returns the clauses as a filter. The caller chooses the mailboxes by [Query.In].
+// Filter returns the clauses as a filter. The caller chooses the mailboxes by [Query.Searches].
 func (q Query) Filter() filter.Filter {
 	var all filter.And
 	for _, clause := range q.Clauses {

@@ -16,7 +16,7 @@ import (
 // Query is a parsed search. All of its clauses must match.
 type Query struct {
 	Clauses []Clause
-	In      string   // folder to search; empty: the default folders
+	In      []Clause // those that choose folders; see [Query.Searches]
 	Unclear []string // words that look like operators, and are searched for as text
 	Me      []string // the addresses that "from:me" and "to:me" stand for; set by the caller
 }
@@ -30,6 +30,7 @@ type Field string
 // The fields. Those from Unread on have no value.
 const (
 	Text       Field = "text"
+	Folder     Field = "folder"
 	From       Field = "from"
 	To         Field = "to"
 	Subject    Field = "subject"
@@ -66,7 +67,7 @@ var operators = map[string]Field{
 	"filename": Filename, "datei": Filename, "label": Label, "before": Before, "vor": Before,
 	"after": After, "since": After, "nach": After,
 	"larger": Larger, "größer": Larger, "smaller": Smaller, "kleiner": Smaller,
-	"bcc": To, "list": mailingList, "size": Larger,
+	"in": Folder, "bcc": To, "list": mailingList, "size": Larger,
 	"older": Before, "older_than": Before, "newer": After, "newer_than": After,
 }
 
@@ -99,13 +100,10 @@ func Fold(text string) string {
 func Parse(text string, zone *time.Location) (q Query) {
 	words, or := splitQuery(text), false
 	for i, word := range words {
-		name, value := cutOperator(word)
 		switch {
 		case word == "AND":
 		case (word == "OR" || word == "ODER") && len(q.Clauses) > 0 && i+1 < len(words):
 			or = true
-		case name == "in" && value != "" && q.In == "" && !or:
-			q.In = value
 		case strings.Trim(word, `"`) == "":
 		case or:
 			last := &q.Clauses[len(q.Clauses)-1]
@@ -114,6 +112,8 @@ func Parse(text string, zone *time.Location) (q Query) {
 			q.Clauses = append(q.Clauses, Clause{q.term(word, zone)})
 		}
 	}
+
+	q.separateFolders()
 	return q
 }
 
@@ -185,15 +185,19 @@ func ParseSize(text string) (int64, bool) {
 }
 
 // Empty reports whether nothing is searched for.
-func (q Query) Empty() bool { return len(q.Clauses) == 0 && q.In == "" }
+func (q Query) Empty() bool { return len(q.Clauses)+len(q.In) == 0 }
 
-// Without returns the text of the query without one clause, or without its folder if clause is -1.
+// All returns the clauses that choose folders, followed by the others.
+func (q Query) All() []Clause { return slices.Concat(q.In, q.Clauses) }
+
+// Without returns the text of the query without one of [Query.All], or without its folders if clause is -1.
 func (q Query) Without(clause int) string {
-	var words []string
-	if q.In != "" && clause >= 0 {
-		words = append(words, `in:"`+q.In+`"`)
+	if clause < 0 {
+		q.In = nil
 	}
-	for i, c := range q.Clauses {
+
+	var words []string
+	for i, c := range q.All() {
 		var terms []string
 		for _, t := range c {
 			terms = append(terms, t.typed)

@@ -9,7 +9,7 @@ import (
 )
 
 func (q Query) shape() (s string) {
-	for _, c := range q.Clauses {
+	for _, c := range q.All() {
 		for i, t := range c {
 			s += map[bool]string{true: " ", false: "|"}[i == 0] + map[bool]string{true: "!"}[t.Not]
 			s += string(t.Field) + "=" + t.Value
@@ -40,8 +40,8 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		q := Parse(text, time.UTC)
 		filter.Compile(q.Filter()).Decide(&filter.Message{}, filter.NeedMetadata, nil)
-		again := Parse(q.Without(len(q.Clauses)), time.UTC)
-		if !strings.Contains(q.In, `"`) && again.shape() != q.shape() {
+		again := Parse(q.Without(len(q.All())), time.UTC)
+		if again.shape() != q.shape() {
 			t.Errorf("%q: %s, then %s", text, q.shape(), again.shape())
 		}
 	})

@@ -44,9 +44,10 @@ func Linkify(text string) template.HTML {
 	return template.HTML(b.String())
 }
 
+// quoted writes lines without their first quote mark, for which the bar stands.
 func quoted(b *strings.Builder, lines []string) {
 	for _, line := range lines {
-		linked(b, line)
+		linked(b, strings.TrimPrefix(line[1:], " "))
 		b.WriteByte('\n')
 	}
 }
