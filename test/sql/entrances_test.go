@@ -125,6 +125,7 @@ func (e *entrances) export(q asking) string {
 }
 
 func (e *entrances) save(q asking) {
+	e.Post("/sql/"+q.database, "_remove=Saved") // or Save would ask
 	e.Post("/sql/"+q.database+"/saved?_view=chart&"+e.form(q), "name=Saved&sql="+url.QueryEscape(q.sql))
 }
 

@@ -85,7 +85,7 @@ func TestSharedQueriesAndDashboard(t *testing.T) {
 	}
 
 	bob.post(save, http.StatusOK, "name", "Secret", "sql", "SELECT 1")
-	ann.post(save, 0, "name", "Prices", "remove", "1") // not hers
+	ann.post("/sql/shop", http.StatusOK, "_remove", "Prices") // not hers
 	body := ann.get(dashboard, http.StatusOK)
 	ann.has(body, "Prices", "bob@example.org", `<li class="series-2">gross`, "no such column")
 	ann.lacks(body, "Secret")
