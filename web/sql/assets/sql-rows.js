@@ -16,7 +16,8 @@ addEventListener("submit", ({ target }) => {
 function reveal() {
   if (scrolled) find(".result")?.scrollTo(scrolled);
   scrolled = null;
-  (find(".preview") ?? find(".editor") ?? find(".added"))?.scrollIntoView({ block: "nearest", inline: "nearest" });
+  const subject = find(".preview") ?? find(".editor") ?? find(".added");
+  subject?.scrollIntoView({ block: "nearest", inline: "nearest" });
   const field = find(".editor [autofocus]");
   if (field instanceof HTMLInputElement) field.select();
 }
