@@ -148,6 +148,17 @@ func TestUndoSchedulesAgain(t *testing.T) {
 	h.wantSent(1)
 }
 
+func TestNoticeNamesTheDraftThatAClientHasMoved(t *testing.T) {
+	h := newHouse(t)
+	h.submit(200, "/mail/compose", "do", "later:later", "to", "kim@far.example", "subject", "Offer")
+	_, err := h.store.Move(t.Context(), h.boxes["Drafts"].ID, []storage.Range{{First: 1, Last: 1}}, h.boxes["Archive"].ID)
+	h.must(err)
+	h.has(h.page("/mail/scheduled"), "will not be sent")
+
+	h.later(5 * time.Hour)
+	h.has(h.page(h.box("INBOX")+"/1"), "&#34;Offer&#34; to", "kim@far.example", "folder &#34;Archive&#34;")
+}
+
 func TestScheduledReplyShowsInItsConversation(t *testing.T) {
 	h := newHouse(t)
 	bob, name := h.colleague(), h.incoming(kimsOrder)
