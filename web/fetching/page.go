@@ -115,7 +115,7 @@ func (p *page) render(w http.ResponseWriter, t *template.Template, refused error
 
 func (p *page) explain(err error) {
 	if f, ok := errors.AsType[*fetch.Failure](err); ok {
-		p.Refusal, p.Detail = p.visit.T("fetch.problem-"+f.Problem), fmt.Sprintf("%.600s", err)
+		p.Refusal, p.Detail = p.visit.T("fetch.problem-"+f.Problem), fmt.Sprintf("%.600s", web.PlainError(err))
 	} else {
 		p.Refusal, p.Detail = p.visit.Wrong(err)
 	}

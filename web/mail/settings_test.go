@@ -80,3 +80,10 @@ func TestRuleThatChangedElsewhereCanStillBeSaved(t *testing.T) {
 		t.Error("saving again would be refused again")
 	}
 }
+
+func TestImportPageNamesNoFlag(t *testing.T) {
+	h := newHouse(t)
+	page := h.page("/mail/settings/moving")
+	h.has(page, "3 of Work")
+	h.hasNot(page, "--exclude")
+}

@@ -90,7 +90,7 @@ func TestDownloadBreaksOff(t *testing.T) {
 	}
 }
 
-func (h *house) ExportNotes(int64) []string { return []string{"3 of Work: <lost>"} }
+func (h *house) ExportNotes(int64) []string { return []string{"3 of Work: <lost>; see --exclude"} }
 
 func TestNotesOfDownloadsAreShown(t *testing.T) {
 	h := newHouse(t)
