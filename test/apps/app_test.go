@@ -263,6 +263,6 @@ func TestAppPage(t *testing.T) {
 	saved := admin.Post(page+"?on=staging", "do=set&on=staging&key=TOKEN&value=sesame&secret=on")
 	admin.Get(harness.SiteWebmail+saved.Is(303).Header.Get("Location")).Is(200, "TOKEN").Lacks("sesame")
 	admin.Get(page).Is(200, "TITLE=Club").Lacks("TOKEN")
-	admin.Post(page, "do=set&unset=TITLE").Is(303)
+	admin.Post(page, "do=set&sure=1&unset=TITLE").Is(303)
 	admin.Get(page).Is(200).Lacks("TITLE")
 }

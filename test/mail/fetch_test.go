@@ -171,7 +171,7 @@ func TestSignInToImportAndFetch(t *testing.T) {
 	harness.WantAll(t, n.Outcome("fetch", "client", "set", "127.0.0.1", p.oauth), `"hosts":["127.0.0.1"]`)
 	harness.WantAll(t, text(v.Ask("/admin/sso", "do", "source-set", "host", "imap.other.example", "credentials",
 		`{"tenant":"t","client_id":"id","client_secret":"canary"}`)), "<strong>imap.other.example", "/signed-in")
-	v.Ask("/admin/sso", "do", "source-remove", "host", "imap.other.example")
+	v.Ask("/admin/sso", "do", "source-remove", "sure", "1", "host", "imap.other.example")
 	harness.WantAll(t, n.Outcome("fetch", "client", "list"), `"hosts":["127.0.0.1"]`)
 	v.Ask(beginSignIn(v, "/mail/import/server", p.plain))
 	v.Moved(n, "Found 1: 1 imported")

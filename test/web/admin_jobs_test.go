@@ -73,7 +73,7 @@ func TestPagesBringBackWhatWasLost(t *testing.T) {
 	}
 	bring("give its secret key", "name", "ann@"+domain)
 	bring("AGE-SECRET-KEY-1", "name", "ann@"+domain, "identity", strings.Replace(secret, "1", "1Q", 1))
-	bring("not found", "name", "nobody@"+domain, "identity", secret)
+	bring("There is no such account", "name", "ann@"+domain, "to", "nobody@"+domain, "identity", secret)
 	bring("The restore has started", "name", "ann@"+domain, "identity", secret, "into", "Back")
 	v.Until("/admin/backups", "3 messages restored")
 	bring("The restore has started", "what", "missing", "name", "ann@"+domain, "identity", secret)

@@ -32,7 +32,7 @@ func TestBrowserAdministration(t *testing.T) {
 	if made := b.TextOf("pre.paste"); !n.IMAPOpens("dora@second.example", made) {
 		t.Errorf("the password %q that was made up does not open IMAP", made)
 	}
-	b.Send("account-add", "already exists", "address", "dora@second.example", "password", password)
+	b.Send("account-add", "the address is in use", "address", "dora@second.example", "password", password)
 	b.Open("/admin/accounts/dora@second.example")
 	b.Send("account-password", "all browsers are logged out", "password", password)
 	b.Send("forward-set", "Saved: dora@second.example", "targets", "dora@example.com")

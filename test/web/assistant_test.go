@@ -181,8 +181,8 @@ func TestAssistantCredentials(t *testing.T) {
 	n.Has(native.Get(page), "<bdi>helper.example<")
 	n.Has(string(n.Plain("assistant", "list", ann)), "helper.example")
 	n.Has(string(n.Plain("account", "device", "list", ann)), " mcp ")
-	n.Has(n.Visitor("bob@b.example").Post(page+"/remove", "id="+id), "404 ")
-	n.Has(native.Post(page+"/remove", "id="+id), "303 ")
+	n.Has(n.Visitor("bob@b.example").Post(page+"/remove", "sure=1&id="+id), "404 ")
+	n.Has(native.Post(page+"/remove", "sure=1&id="+id), "303 ")
 	n.Has(n.ListByMCP(access), "401 ")
 	n.Has(hosted.Refresh(refresh), "invalid_grant")
 

@@ -112,7 +112,7 @@ func TestPolicyFormNoticesACommand(t *testing.T) {
 
 	n.Has(v.Post("/admin/settings", form()+"720h&submission-messages=77&max-message-size=50MiB"), "200 OK", "Saved.", "!admin.done")
 	n.Run("settings export", "720h", "submission-messages = '77'", "!max-message-size")
-	n.Has(v.Post("/admin/settings", form()+"720h&max-message-size=25"), "a limit of 25 bytes", `value="25"`)
+	n.Has(v.Post("/admin/settings", form()+"720h&max-message-size=25"), "A limit of 25 bytes", `value="25"`)
 
 	outdated := form()
 	n.Run("policy set empty-trash-after 48h")

@@ -198,7 +198,7 @@ func (f firm) sharedMailbox() {
 	}
 	f.wantSendsAs("cat", staff("info"), false) // a delegate's delegate
 
-	f.admin.removeEntry("info", "delegate")
+	f.admin.removeEntry("info", "account-share")
 	f.wantSendsAs("ann", staff("info"), false)
 
 	owner := f.Visitor(staff("ann"))

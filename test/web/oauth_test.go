@@ -171,10 +171,10 @@ func TestOAuthDevices(t *testing.T) {
 	n.Refuses("account device remove bob@b.example "+deviceID(n, harness.OAuthAnn, "laptop"), "device list")
 	n.Refuses("account device remove "+harness.OAuthAnn+" laptop", "device list")
 	for name, revoke := range map[string]func(id, access, refresh string){
-		"by-owner":   func(id, _, _ string) { app.Post("/account/devices", "id="+id) },
+		"by-owner":   func(id, _, _ string) { app.Post("/account/devices", "sure=1&id="+id) },
 		"by-command": func(id, _, _ string) { n.Run("account device remove " + harness.OAuthAnn + " " + id) },
 		"by-administrator": func(id, _, _ string) {
-			n.Has(admin.Post("/admin/accounts/"+harness.OAuthAnn, "do=oauth-revoke&address="+harness.OAuthAnn+"&id="+id),
+			n.Has(admin.Post("/admin/accounts/"+harness.OAuthAnn, "do=oauth-revoke&sure=1&address="+harness.OAuthAnn+"&id="+id),
 				"device is revoked", `value="`+deviceID(n, harness.OAuthAnn, "laptop"))
 		},
 		"by-access":  func(_, access, _ string) { app.Post("/oauth/revoke", "client_id=_open&token="+access) },

@@ -147,7 +147,7 @@ func TestBrowserPasskey(t *testing.T) {
 	}
 	b.LogIn("admin@"+domain, password)
 	b.Do("a signature that is none", chromedp.WaitVisible("tv-passkey button"), browser.Click("tv-passkey button"))
-	b.Text("This code is wrong")
+	b.Text("This passkey was not accepted")
 	where, err := chromedp.Run(b.Ctx, chromedp.Location())
 	if u, parseErr := url.Parse(where); err != nil || parseErr != nil || u.Path != "/login/second" {
 		t.Errorf("at %s, %v", where, err)
