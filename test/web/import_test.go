@@ -364,6 +364,7 @@ func TestBrowserMoveHere(t *testing.T) {
 	close(looked)
 	b.Text("Found 250: 250 imported")
 	b.Text("Starred: 250 messages are not counted again")
+	b.Text("Holidays 250 messages") // in the list for exporting
 	b.Accessible(script, "moving-done")
 }
 

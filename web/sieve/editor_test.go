@@ -1,6 +1,7 @@
 package sieve
 
 import (
+	"strings"
 	"testing"
 
 	"trivet/internal/mail/sieve"
@@ -38,5 +39,21 @@ func TestOnlySavingTheTextChangesALevel(t *testing.T) {
 				t.Errorf("scripts = %+v, %v; want %s at level %d", got, err, c.form.Name, c.want)
 			}
 		})
+	}
+}
+
+func TestRefusedSaveKeepsTheName(t *testing.T) {
+	f, ctx := storagetest.NewFixture(t), t.Context()
+	ann := f.AddAccount("ann@example.org")
+	f.Must(f.Sieve.Put(ctx, ann.ID, "a", "keep;"))
+
+	cfg := &Config{NoteChange: func(string, string, string, error) {}}
+	p := &page{cfg: cfg, ctx: ctx, visit: &web.Visit{Account: ann}, store: f.Sieve, account: ann.ID}
+	tooLong := "keep;" + strings.Repeat(" ", sieve.MaxScriptBytes)
+	if p.save(&editor{Name: "b", Stored: "a", Source: tooLong, Version: sieve.Digest("keep;")}) == nil {
+		t.Fatal("a script above the limit was saved")
+	}
+	if _, err := f.Sieve.Get(ctx, ann.ID, "a"); err != nil {
+		t.Errorf("the script under its name: got %v, want it unchanged", err)
 	}
 }
