@@ -399,8 +399,8 @@ func TestBrowserReleasesChallengedMail(t *testing.T) {
 
 	b.Do("deliver the newest", browser.Click(`form[action$="/release"] button`))
 	b.Text("The message was delivered.")
-	b.Until(`(document.querySelector('form[action$="/release"]').action = "/mail/challenged/` + bobs[0].ID.String() + `/release") != ""`)
-	b.Do("deliver Bob's", browser.Click(`form[action$="/release"] button`))
+	b.Until(`Object.assign(document.querySelector('form[action$="/release"]'), // in one step, or a refresh would restore the action
+		{action: "/mail/challenged/` + bobs[0].ID.String() + `/release"}).requestSubmit() ?? true`)
 	b.Text("not waiting any more")
 
 	b.Open("/trace")
