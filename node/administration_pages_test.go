@@ -16,6 +16,7 @@ import (
 	"trivet/internal/testkit/await"
 	"trivet/node/config"
 	"trivet/node/control"
+	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
 )
@@ -276,6 +277,25 @@ func TestRemovedAccountsAreRestoredFromABackupOnThePage(t *testing.T) {
 
 	restore("&name=reused@&to=reused@")
 	o.wantRows(messages, "gone@ kept@ reused@")
+}
+
+func TestDroppingAllSparesMailThatWasNotShown(t *testing.T) {
+	o := newOffice(t)
+	queue := func(to string) {
+		if err := o.node.outbound.QueueText(t.Context(), "example.org", to, "Hello", "Hello"); err != nil {
+			t.Fatal(err)
+		}
+		await.True(t, "the first attempt has failed", func() bool {
+			all, err := o.node.Store.ListQueue(t.Context(), storage.QueueFilter{Address: to})
+			return err == nil && len(all) == 1 && all[0].Attempts > 0 && all[0].State == storage.StateDue
+		})
+	}
+
+	queue("shown@far.example")
+	all := o.find(`name="all" value="([^"]+)"`, o.get("/admin/queue"))
+	queue("later@far.example")
+
+	o.has(o.post("/admin/queue", "do=queue-erase&sure=1&all="+all), "later@far.example", "!shown@far.example")
 }
 
 func TestRestoringANamesakeOffersAnotherAddress(t *testing.T) {

@@ -144,6 +144,10 @@ func withSubject(op, reason string) string {
 		return op + ": " + reason
 	}
 
+	if sought, isSearch := strings.CutPrefix(op, "find "); isSearch && strings.HasPrefix(reason, translate(english, "wrong.missing")) {
+		return sought + ": " + reason
+	}
+
 	if found := subjectOfOp.FindStringSubmatch(op); found != nil {
 		if subject := strings.Join(found[1:], ""); !strings.Contains(reason, subject) {
 			return subject + ": " + reason

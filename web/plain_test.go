@@ -30,6 +30,8 @@ func TestErrorsAreWordedForPages(t *testing.T) {
 		{fail("add a token", storage.KindExists, "choose another name"), "That already exists. Choose another name"},
 		{fail("address ann", storage.KindInvalid, "use the form user@domain"), "ann: use the form user@domain"},
 		{fail("remove alias a@example.org", storage.KindNotFound, "see 'trivet alias list'"), "a@example.org: The item does not exist."},
+		{fail("find site club in the backup", storage.KindNotFound, "check the name, or choose another backup with --at"),
+			"site club in the backup: The item does not exist. Check the name, or choose another backup"},
 		{fail("write", storage.KindUnknown, "the leader has changed"), "It is not known whether the change was made. Check before you try again. The leader has changed"},
 		{fail("restore", storage.KindInvalid, "it is gone; name the receiving account with --to"), "It is gone; name the receiving account"},
 		{fail("no account was changed", storage.KindInvalid, "line 2 is empty"), "No account was changed: line 2 is empty"},

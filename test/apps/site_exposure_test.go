@@ -15,6 +15,7 @@ func TestSiteRefusesServerCodeByEveryWay(t *testing.T) {
 	const worker = `export default { fetch: () => new Response("runs") }`
 	admin := harness.NewSiteVisitor(n).LogIn("admin")
 	token := strings.TrimSpace(string(n.Plain("site", "token", "add", "club", "ci")))
+	onPage := strings.NewReplacer("--config api/wrangler.jsonc", "must not be public") // which names no flag
 	for advice, files := range map[string]harness.SiteFiles{
 		"--config api/wrangler.jsonc": {"index.html": "two", "api/a.js": worker,
 			"api/wrangler.jsonc": `{"main": "a.js"}`},
@@ -28,7 +29,7 @@ func TestSiteRefusesServerCodeByEveryWay(t *testing.T) {
 		harness.SiteRefused(n, advice, "site", "deploy", "club",
 			harness.SiteFiles{"a.zip": zipped(files)}.Folder(t)+"/a.zip")
 		upload, kind := harness.SiteUpload("to", "production", "a.zip", zipped(files))
-		admin.Post(harness.SiteWebmail+"/sites/club", upload, kind).Is(400, advice)
+		admin.Post(harness.SiteWebmail+"/sites/club", upload, kind).Is(400, onPage.Replace(advice)).Lacks("--config")
 		harness.NewSiteVisitor(n).Post(harness.SiteWebmail+"/api/sites/club/deploy", zipped(files),
 			"Authorization: Bearer "+token).Is(400, advice)
 	}

@@ -81,7 +81,7 @@ func TestPagesBringBackWhatWasLost(t *testing.T) {
 	bring("The restore has started", "name", "ann@"+domain, "identity", secret, "folder", "Nowhere")
 	v.Until("/admin/backups", "Nowhere")
 	bring("The restore has started", "what", "site", "name", "club", "identity", secret)
-	v.Until("/admin/backups", "find site club in the backup")
+	v.Until("/admin/backups", "site club in the backup")
 	bring("The restore has started", "what", "database", "name", "shop", "identity", secret)
 	v.Until("/admin/backups", "2 rows restored")
 	bring("The restore has started", "what", "database", "name", "full", "into", "again", "identity", secret)

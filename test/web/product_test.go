@@ -45,13 +45,19 @@ func TestBrowserConflictingChanges(t *testing.T) {
 	run("group add team@ admin@")
 	run("site add club --host www.one.example")
 	const saveBar = ".saves .savebar .primary"
+
+	b.Open("/admin/addresses/team@" + domain)
+	n.Command("", "group", "set", "team@"+domain, "--join", "near@far.example")
+	b.Send("group-set", "Saved", "name", "Crew")
+	n.Has(run("group list"), "Crew", "near@far.example") // different fields merge
+
 	for _, c := range []struct {
 		page, field, typed, button string
 		other, changed, shown      string
 		check, kept                string
 	}{
-		{"/admin/addresses/team@", "name", "Crew", saveBar,
-			"group set team@ --join bob@", "members", "bob@", "group list", "bob@"},
+		{"/admin/addresses/team@", "members", "far@far.example", saveBar,
+			"group set team@ --join bob@", "members", "bob@", "group list", ""},
 		{"/admin/addresses/alias/abuse@", "targets", "far@far.example", saveBar,
 			"alias set abuse@ bob@", "targets", "bob@", "alias show abuse@", ""},
 		{"/mail/settings/vacation", "text", "On leave", "[value=on]",
