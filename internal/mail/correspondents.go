@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"trivet/internal/mail/readers"
 	"trivet/storage"
 	"trivet/storage/message"
 )
@@ -22,6 +23,11 @@ type Correspondent struct {
 	Name, Address string
 	Count         int       // number of recent messages
 	Last          time.Time // date of the newest message
+}
+
+// LanguageOf returns the language of a colleague, or "" if the address is no colleague's or the language is unknown.
+func (u *User) LanguageOf(ctx context.Context, address string) (string, error) {
+	return readers.Language(ctx, u.store, address)
 }
 
 // RecentRecipients returns the people whom the user has written to recently, the most frequent

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"trivet/groupware"
+	"trivet/web"
 )
 
 // invited is a message with an event in a calendar part.
@@ -68,6 +69,19 @@ func TestInvitation(t *testing.T) {
 			t.Errorf("%s: %s", name, page)
 		}
 	}
+}
+
+func TestColleagueIsAnsweredInTheirLanguage(t *testing.T) {
+	h := newHouse(t)
+	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
+	h.must(err)
+	h.must(h.store.SetPreference(t.Context(), bob.ID, web.PreferenceLanguage, "de"))
+
+	uid := h.put("INBOX", invited("REQUEST", "DTSTART:20270114T140000Z\nSUMMARY:Choir\nORGANIZER:mailto:bob@example.org\n"))
+	h.post("/mail/invitation", url.Values{"do": {"accepted"}, "sel": {messageName(h.boxes["INBOX"].ID, uid)}})
+	h.advance(UndoTime)
+	h.room.mail.ProcessDue(t.Context())
+	h.has(strings.Join(h.sent, ""), "Subject: Zugesagt: Choir", "Do, 14. Jan")
 }
 
 func TestMessageSaysThatTheCalendarHasNotFollowed(t *testing.T) {

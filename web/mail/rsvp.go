@@ -1,6 +1,7 @@
 package mail
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -168,15 +169,16 @@ func (a *rsvp) submitReply(ctx context.Context, from, reply string, mark service
 		return nil
 	}
 	v, i, u := a.visit, a.invitation, a.user(a.visit)
-	d := &draft{From: mail.Address{Name: i.party.Name, Address: from}, To: i.Host.Typed(),
-		Subject: v.T("mail.answer-"+i.Answer, i.Summary), calendar: reply,
+	d := &draft{From: mail.Address{Name: i.party.Name, Address: from}, To: i.Host.Typed(), calendar: reply,
 		InReplyTo: a.source.ParseEnvelope().MessageID, References: a.source.ReplyReferences()}
 	if a.author.Masked {
 		if d.From = a.author.From(); !strings.EqualFold(from, d.From.Address) {
 			return web.Refusal(storage.KindInvalid, "mask.would-reveal")
 		}
 	}
-	d.Text = d.Subject + "\n" + i.When + "\n"
+	if d.Subject, d.Text, err = a.wording(ctx); err != nil {
+		return err
+	}
 	if problem := a.checkEnvelope(ctx, v, d).text; problem != "" {
 		return &storage.Error{Kind: storage.KindInvalid, Err: web.Verbatim(problem)}
 	}
@@ -186,6 +188,20 @@ func (a *rsvp) submitReply(ctx context.Context, from, reply string, mark service
 	a.outboxID, err = u.Submit(ctx, service.Submission{Draft: d.stored,
 		Due: a.now().Add(UndoTime), Source: a.source.Ref(), Mark: mark})
 	return err
+}
+
+// wording returns the subject and text of the reply. A colleague gets them in their own language.
+func (a *rsvp) wording(ctx context.Context) (subject, text string, _ error) {
+	reader, i := *a.visit, *a.invitation
+	language, err := a.user(a.visit).LanguageOf(ctx, i.Host.Address)
+	if err != nil {
+		return "", "", err
+	}
+
+	reader.Language = cmp.Or(language, reader.Language)
+	i.describe(&reader, a.own)
+	subject = reader.T("mail.answer-"+i.Answer, i.Summary)
+	return subject, subject + "\n" + i.When + "\n", nil
 }
 
 // undoAnswer reverses [rsvp.answer], unless its message has been sent.
