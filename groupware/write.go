@@ -85,6 +85,7 @@ type Edit struct {
 	Name string
 	ETag string // the ETag when the object was read; empty for a new object
 	Data []byte // nil deletes the object
+	To   *Place // where the saved object moves, as with [User.Move]; nil if it stays
 }
 
 // PutAll atomically saves and deletes several objects with different UIDs, such as the two halves
@@ -92,13 +93,7 @@ type Edit struct {
 func (u *User) PutAll(ctx context.Context, id int64, edits []Edit) error {
 	return u.service.transact(ctx, func(t *transaction) error {
 		for _, e := range edits {
-			at, err := u.open(t, id, e.Name, IfMatch(e.ETag))
-			if err == nil && e.Data == nil {
-				err = u.remove(t, at, Condition{})
-			} else if err == nil {
-				_, err = u.save(t, at, e.Data, Condition{})
-			}
-			if err != nil {
+			if err := u.edit(t, id, e); err != nil {
 				return err
 			}
 		}
@@ -106,29 +101,69 @@ func (u *User) PutAll(ctx context.Context, id int64, edits []Edit) error {
 	})
 }
 
+func (u *User) edit(t *transaction, id int64, e Edit) error {
+	at, err := u.open(t, id, e.Name, IfMatch(e.ETag))
+	switch {
+	case err != nil:
+		return err
+	case e.Data == nil:
+		return u.remove(t, at, Condition{})
+	case e.To != nil:
+		return u.saveElsewhere(t, at, e.Data, *e.To)
+	}
+
+	_, err = u.save(t, at, e.Data, Condition{})
+	return err
+}
+
+// save adds the new data of an object to the transaction, and returns it as it will be stored.
 func (u *User) save(t *transaction, at placed, data []byte, cond Condition) ([]byte, error) {
-	sum, err := t.summarize(at.in, data)
+	o, err := u.revise(t, at, data, cond)
 	if err != nil {
 		return nil, err
 	}
-	if at.ID != 0 && at.UID != sum.UID && at.in.Kind != collection.Cards {
-		return nil, refuse(storage.KindExists, UIDConflict{at.Name}, "")
+
+	t.add(at, o.Data, o.Summary, false)
+	return o.Data, nil
+}
+
+// saveElsewhere is like save, followed by a move.
+func (u *User) saveElsewhere(t *transaction, at placed, data []byte, to Place) error {
+	o, err := u.revise(t, at, data, Condition{})
+	if err != nil {
+		return err
 	}
-	if err := t.checkUID(at, sum.UID); err != nil {
-		return nil, err
+
+	if at.ID != 0 {
+		t.delete(at)
 	}
-	if at.in.Kind == collection.Events {
-		after := Parsed(Object{Data: data})
-		written := after.Bytes()
-		if err := u.schedule(t, at, after, cond); err != nil {
-			return nil, err
-		}
-		if revised := after.Bytes(); !bytes.Equal(revised, written) {
-			return revised, t.put(at, revised, false)
-		}
+	_, err = u.place(t, o, to, at)
+	return err
+}
+
+// revise checks the new data of an object, and schedules the change. It returns the object to store.
+func (u *User) revise(t *transaction, at placed, data []byte, cond Condition) (o Object, err error) {
+	o = Object{ID: at.ID, Data: data}
+	if o.Summary, err = t.summarize(at.in, data); err != nil {
+		return o, err
 	}
-	t.add(at, data, sum, false)
-	return data, nil
+	if at.ID != 0 && at.UID != o.UID && at.in.Kind != collection.Cards {
+		return o, refuse(storage.KindExists, UIDConflict{at.Name}, "")
+	}
+	if err := t.checkUID(at, o.UID); err != nil || at.in.Kind != collection.Events {
+		return o, err
+	}
+
+	after := Parsed(o)
+	written := after.Bytes()
+	if err := u.schedule(t, at, after, cond); err != nil {
+		return o, err
+	}
+	if revised := after.Bytes(); !bytes.Equal(revised, written) {
+		o.Data = revised
+		o.Summary, err = t.summarize(at.in, revised)
+	}
+	return o, err
 }
 
 // checkUID returns an error if another object has the UID, unless that object is being replaced or
@@ -202,7 +237,7 @@ func (u *User) Copy(ctx context.Context, from, to Place) (created bool, err erro
 
 func (u *User) place(t *transaction, o Object, to Place, leaving placed) (created bool, _ error) {
 	at, err := u.open(t, to.Collection, to.Name, to.Condition)
-	if err != nil || at.ID == o.ID {
+	if err != nil || at.ID != 0 && at.ID == o.ID {
 		return false, cmp.Or(err, denied("the source and destination are the same"))
 	}
 	err = cmp.Or(t.checkUID(at, o.UID, leaving.ID), t.put(at, o.Data, false))

@@ -64,17 +64,16 @@ func (p *page) moveEvent(o opened) (string, error) {
 
 	e := o.object.Detach(o.Entry.Instance)
 	e.SetTimes(s.like(e.Start(), p.Zone))
-	name, err := p.put(o.Entry, o.object, nil)
-	if err != nil {
+	if err := p.put(o.Entry, o.object); err != nil {
 		return "", err
 	}
-	return p.withUndo(p.afterSaving(groupware.Place{Collection: o.Entry.In.ID, Name: name}), o.Entry, didMove), nil
+	return p.withUndo(p.afterSaving(groupware.Place{Collection: o.Entry.In.ID, Name: o.Entry.Name}), o.Entry, didMove), nil
 }
 
 func (p *page) deleteEvent(o opened) (_ string, err error) {
 	scope := p.Text("scope")
 	if o.drop(scope) {
-		_, err = p.put(o.Entry, o.object, nil)
+		err = p.put(o.Entry, o.object)
 	} else {
 		err = p.remove(o.Entry)
 	}

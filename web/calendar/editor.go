@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"trivet/format/calendar"
 	"trivet/groupware"
 	"trivet/storage/collection"
 	"trivet/web"
@@ -96,7 +97,7 @@ func (e *editor) read(p *page) (err error) {
 	into, missing := p.Find(cmp.Or(p.Text("into"), p.Text("in")), collection.Events)
 	if missing != nil || !e.Offers(into) {
 		e.Into = e.Entry.In
-		return collections.Invalid("calendar.bad-calendar")
+		return cmp.Or(err, collections.Invalid("calendar.bad-calendar")) // the next Save overwrites a conflict
 	}
 
 	if e.Into = into; e.Entry.Name != "" {
@@ -159,15 +160,26 @@ func (p *page) save(e *editor) (at groupware.Place, _ error) {
 	if err != nil {
 		return at, err
 	}
-	name, err := p.put(e.Entry, c.object, rest)
-	at = groupware.Place{Collection: e.Entry.In.ID, Name: name}
-	if err == nil && e.Into.ID != e.Entry.In.ID {
-		from := at
-		at = groupware.Place{Collection: e.Into.ID, Name: groupware.NewName(collection.Events)}
-		_, err = p.User.Move(p.Context(), from, at)
-	}
+
+	at, err = p.store(e, c.object, rest)
 	if date, ok := parseDate(e.Form.Times.StartDate); ok && !p.shown().touches(date) {
 		p.Date = date
 	}
 	return at, err
+}
+
+// store saves an object, and also rest, the second part of a split series, if it is not nil. The last of them goes into
+// the form's calendar, and store returns its place.
+func (p *page) store(e *editor, object, rest *calendar.Calendar) (groupware.Place, error) {
+	edits := []groupware.Edit{p.edit(collection.Events, e.Entry.Name, e.Entry.ETag, object)}
+	if rest != nil {
+		edits = append(edits, p.edit(collection.Events, "", "", rest))
+	}
+
+	last := &edits[len(edits)-1]
+	at := groupware.Place{Collection: e.Into.ID, Name: last.Name}
+	if e.Into.ID != e.Entry.In.ID {
+		at.Name, last.To = groupware.NewName(collection.Events), &at
+	}
+	return at, p.putAll(e.Entry.In, edits...)
 }

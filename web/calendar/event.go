@@ -98,26 +98,25 @@ func (p *page) ScopeText(scope string, e *entry) string {
 // isAsShown reports whether an entry is still as the page with the form has shown it.
 func (p *page) isAsShown(e *entry) bool { return p.Text("etag") == e.Version }
 
-// put saves an object unless it has changed since it was opened, and also rest, the second part of a split
-// series, if it is not nil. It returns the name of the last object saved.
-func (p *page) put(e *entry, object, rest *calendar.Calendar) (name string, _ error) {
-	var edits []groupware.Edit
-	add := func(name, etag string, c *calendar.Calendar) {
-		for _, event := range c.Events() {
-			event.Stamp(p.handlers.Now())
-			event.Set("LAST-MODIFIED", event.Text("DTSTAMP"))
-		}
-		name = cmp.Or(name, groupware.NewName(e.In.Kind))
-		edits = append(edits, groupware.Edit{Name: name, ETag: etag, Data: c.Bytes()})
+// edit returns the edit that stores an object, under a new name if it has none yet.
+func (p *page) edit(kind collection.Kind, name, etag string, object *calendar.Calendar) groupware.Edit {
+	for _, event := range object.Events() {
+		event.Stamp(p.handlers.Now())
+		event.Set("LAST-MODIFIED", event.Text("DTSTAMP"))
 	}
-	add(e.Name, e.ETag, object)
-	if rest != nil {
-		add("", "", rest)
+	return groupware.Edit{Name: cmp.Or(name, groupware.NewName(kind)), ETag: etag, Data: object.Bytes()}
+}
+
+// put saves the object of an entry, unless it has changed since it was opened.
+func (p *page) put(e *entry, object *calendar.Calendar) error {
+	return p.putAll(e.In, p.edit(e.In.Kind, e.Name, e.ETag, object))
+}
+
+func (p *page) putAll(in collections.Shown, edits ...groupware.Edit) error {
+	if err := p.adoptZone(in); err != nil {
+		return err
 	}
-	if err := p.adoptZone(e.In); err != nil {
-		return "", err
-	}
-	return edits[len(edits)-1].Name, p.User.PutAll(p.Context(), e.In.ID, edits)
+	return p.User.PutAll(p.Context(), in.ID, edits)
 }
 
 // adoptZone sets the owner's zone on a calendar that has none, so that all-day reminders use it.

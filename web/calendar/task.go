@@ -164,7 +164,7 @@ func (p *page) actOnTask(o opened, t *task) (next string, _ error) {
 	conflict := t.merge(old, p.Text("shown")).Err(p.Visit)
 	switch {
 	case (do == "delete" || do == "tick") && !p.isAsShown(o.Entry):
-		return "", collections.ErrChanged
+		return "", cmp.Or(conflict, collections.ErrChanged) // the next Save overwrites a conflict
 	case do == "delete":
 		err := p.remove(o.Entry)
 		return p.withUndo(p.To(""), o.Entry, scopeAll), err
@@ -177,8 +177,7 @@ func (p *page) actOnTask(o opened, t *task) (next string, _ error) {
 	if err := t.write(o.object, old, p.handlers.Now().In(p.Zone)); err != nil {
 		return "", err
 	}
-	_, err := p.put(o.Entry, o.object, nil)
-	return p.To(""), err
+	return p.To(""), p.put(o.Entry, o.object)
 }
 
 // offerTaskAsNew shows the form of a deleted task as that of a new one.

@@ -44,6 +44,9 @@ func MergeField[T any](m *Merge, name string, stored T, typed *T, conflict Confl
 	}
 }
 
+// BeganAs reports whether a field of the form was shown with a text.
+func (m *Merge) BeganAs(name, text string) bool { return m.shown.Get(name) == digest(text) }
+
 // digest identifies a value, whatever a browser does to the white space around it. It is empty for the zero value.
 func digest[T any](value T) string {
 	text := strings.TrimSpace(fmt.Sprint(value))

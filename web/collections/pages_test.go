@@ -134,6 +134,34 @@ func TestEditsOfAnEventMerge(t *testing.T) {
 	o.has(o.ann, events, "LOCATION:Church", "SUMMARY:Rehearsal", "Bring music")
 }
 
+func TestEventIsSavedIntoAnotherCalendarWholeOrNotAtAll(t *testing.T) {
+	o := newOffice(t)
+	o.put(events, "a.ics", inCalendar(weekly))
+	u, home := o.home(o.ann, events)
+	other, err := u.Create(t.Context(), events, "other", nil)
+	o.Must(err)
+	edit := func(day int) *formtest.Page {
+		return o.choir(o.ann, day).Click("edit").Type("into", fmt.Sprint(other.ID))
+	}
+
+	p, twin := edit(7), groupware.Place{Collection: other.ID, Name: "twin.ics"}
+	o.Must(storagetest.ErrorOf(u.Copy(t.Context(), groupware.Place{Collection: home, Name: "a.ics"}, twin)))
+	p = p.Type("scope", "all", "place", "Hall").Click("save").Says(`role="alert"`, `value="Hall"`)
+	o.has(o.ann, events, "Choir", "!Hall")
+	o.has(o.bob, events, "Choir", "!Hall")
+
+	o.Must(u.Delete(t.Context(), other.ID, twin.Name, groupware.Condition{}))
+	edit(21).Type("scope", "following", "title", "Band").Click("save")
+	o.has(o.ann, events, "Choir", "!Band")
+	p.Click("save")
+	o.has(o.ann, events, "!Choir")
+	o.has(o.bob, events, "Hall", "Band", "!CANCELLED")
+
+	o.choir(o.bob, 7).Click("Yes")
+	o.choir(o.ann, 7).Says("Hall", ">accepted<")
+	o.choir(o.ann, 28).Says("Band")
+}
+
 func TestEditOfADeletedEventKeepsItsText(t *testing.T) {
 	o := newOffice(t)
 	o.put(events, "a.ics", inCalendar(weekly))
@@ -196,7 +224,8 @@ func TestTasksMergeAndAreRestored(t *testing.T) {
 	second.Type("due-date", "2030-01-02").Click("save")
 	o.has(o.ann, tasks, "The fern", "20300102")
 
-	third = third.Type("notes", "The palm").Click("save").Says("is now “The fern”", "The palm")
+	third.Type("notes", "The palm").Click("delete").Says("is now “The fern”")
+	third = third.Click("save").Says("is now “The fern”", "The palm")
 	deleted := third.Click("delete").Says("“Water” was deleted")
 	first.Click("save").Says("deleted elsewhere", "The fern")
 	deleted.Click("Undo")
@@ -257,4 +286,17 @@ func TestEditsOfAContactMerge(t *testing.T) {
 	third = third.Type("name-0-0", "Roth", "note-0-0", "Sings").Click("save").Says("is now “Zoë Meier”", `value="Roth"`, "Sings")
 	third.Click("save").Says("Zoë Roth", "Sings").Click("Delete")
 	fourth.Type("note-0-0", "Dances").Click("save").Says("deleted elsewhere", "Dances", "b@far.example")
+}
+
+func TestRemovalsOfTwoAddressesMerge(t *testing.T) {
+	o := newOffice(t)
+	o.put(cards, "zoe.vcf", vCard("zoe", "FN:Zoe\nEMAIL:a@far.example\nEMAIL:b@far.example\nEMAIL:c@far.example"))
+	edit := func() *formtest.Page { return o.ann.Open("/contacts/edit?name=zoe.vcf") }
+
+	first, second, third := edit(), edit(), edit()
+	first.Type("email-0-0", "").Click("save")
+	second.Type("email-2-0", "").Click("save")
+	o.has(o.ann, cards, "!a@far", "b@far", "!c@far")
+	third.Type("email-1-0", "d@far.example").Click("save")
+	o.has(o.ann, cards, "!b@far", "d@far")
 }

@@ -127,6 +127,7 @@ func (o *opened) sent(text func(name string) string) (all [][]row) {
 func (o *opened) merge(m *collections.Merge, rows [][]row, groups map[string]bool) {
 	for f := range rows {
 		for i := range rows[f] {
+			followRow(m, rows[f], o.Rows[f], i)
 			rows[f][i].merge(m, o.Rows[f][i])
 		}
 	}

@@ -215,6 +215,19 @@ func (r *row) merge(m *collections.Merge, stored row) {
 	}
 }
 
+// followRow moves what was typed into row i to where that row is now. If somebody else has removed the first of two
+// addresses, emptying the second would otherwise change nothing. The earlier rows must be merged.
+func followRow(m *collections.Merge, typed, stored []row, i int) {
+	wasHere := func(r row) bool { return r.whole() != "" && m.BeganAs(typed[i].Key, r.whole()) }
+	now := slices.IndexFunc(stored[:i], wasHere)
+	if now < 0 || wasHere(stored[i]) || typed[now].whole() != stored[now].whole() {
+		return
+	}
+
+	typed[now].Values, typed[now].Type = typed[i].Values, typed[i].Type
+	typed[i] = stored[i]
+}
+
 // whole returns the row's values and type in one text, which is empty for an empty row.
 func (r row) whole() string {
 	if r.Text() == "" {
