@@ -172,7 +172,7 @@ func (c *Console) databaseEntry(ctx context.Context, v *web.Visit, name string) 
 	return databaseEntries[i], nil
 }
 
-// privilegeOf returns an account's privilege on a database, for display only. Storage enforces it.
+// privilegeOf returns an account's privilege on a database. Storage enforces it for statements, but not for grants.
 func privilegeOf(d storage.Database, a storage.Account) string {
 	if a.Admin || d.Owner == a.Address {
 		return "own"

@@ -81,7 +81,12 @@ func (c *Console) grant(ctx context.Context, v *web.Visit, p *accessPage) error 
 		return err
 	}
 
-	c.audit(v, "database.grant", strings.TrimSpace(p.Name+" "+wanted.Address+" "+wanted.Privilege), "done")
+	operation := "database.grant"
+	if wanted.Privilege == "" {
+		operation = "database.revoke"
+	}
+	c.audit(v, operation, strings.TrimSpace(p.Name+" "+wanted.Address+" "+wanted.Privilege), "done")
+
 	p.Database, p.Changed, p.Form = after, &wanted, storage.DatabaseGrant{}
 	return nil
 }

@@ -40,15 +40,23 @@ func (c *chart) commonYear() string {
 	return year
 }
 
-// otherThanMonth matches the names of columns that count something else from 1.
-var otherThanMonth = regexp.MustCompile(`(?i)^(q|kw)$|quart|trimestre|week|woche|seman|semain|day|^tag$|jour|^d[ií]a$`)
+// monthColumn matches the name of a column of months, or the expression that SQLite names it after.
+var monthColumn = regexp.MustCompile(`(?i)month|monat|mois|شهر|%m|(^|[^a-z])(mes|mon?|mm?)($|[^a-z])`)
+
+// namesMonths reports whether a column is said to have months. Other numbers up to 12 may be quarters or branches.
+func (q *query) namesMonths(column string) bool {
+	if column == "extract" || column == "date_part" { // PostgreSQL names a column after its function
+		return strings.Contains(strings.ToLower(q.SQL), "month")
+	}
+	return monthColumn.MatchString(column)
+}
 
 // withMonths returns a result whose columns of year and month are one column of months, or else g itself. That column
 // has the name of the year's, and is left alone if the chart is to be split by either or has months as its labels.
 func (g *grid) withMonths(q *query) *grid {
 	for year := range g.Columns {
 		for _, month := range []int{year + 1, year - 1} {
-			if !g.hasYears(year) || !g.hasMonths(month, year) {
+			if !g.hasYears(year) || !g.hasMonths(month, year) || !q.namesMonths(g.Columns[month].Name) {
 				continue
 			}
 
@@ -64,7 +72,7 @@ func (g *grid) withMonths(q *query) *grid {
 
 // hasMonths reports whether a column has only the numbers 1 to 12, divides the years of another, and precedes a measure.
 func (g *grid) hasMonths(column, year int) bool {
-	if column < 0 || column >= len(g.Columns) || !g.repeats(year) || otherThanMonth.MatchString(g.Columns[column].Name) {
+	if column < 0 || column >= len(g.Columns) || !g.repeats(year) {
 		return false
 	}
 

@@ -88,6 +88,9 @@ func (g *grid) groups(column int) bool {
 	if !g.Columns[column].Right || g.hasYears(column) {
 		return true
 	}
+	if column == 1 && len(g.Columns) == 3 && g.Columns[2].Numbers && g.hasYears(0) && g.repeats(0) {
+		return true // it divides the years, as a quarter or a branch does
+	}
 	// A number that repeats, before a text and a measure, is a month, a week or the like.
 	return column == 0 && len(g.Columns) > 2 && !g.Columns[1].Right && g.repeats(0)
 }

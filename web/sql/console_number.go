@@ -31,7 +31,7 @@ func (c column) takesNumbers() bool {
 // 1.200 has two, except for a fraction in a language whose decimal mark is the point.
 func (c column) readings(text, decimalMark string) []string {
 	isPlain := !threeDecimals.MatchString(text) || decimalMark == "." && !wholeType.MatchString(c.Type)
-	if isPlain && numeral.MatchString(strings.TrimSpace(text)) {
+	if isPlain && numberOf(text) != nil {
 		return []string{strings.TrimSpace(text)}
 	}
 	if len(text) > maxNumber || strings.ContainsAny(text, "\"%\n") { // 5% may mean 5 or 0.05
@@ -84,10 +84,14 @@ func (in *input) askNumber(answer, decimalMark string) {
 
 	in.Answer = answer
 	for _, number := range readings {
-		label := number
-		if strings.Contains(number, ".") {
-			label = strings.TrimSuffix(strings.TrimRight(number, "0"), ".")
-		}
-		in.Readings = append(in.Readings, field{strings.Replace(label, ".", decimalMark, 1), number})
+		in.Readings = append(in.Readings, field{numberCaption(number, decimalMark), number})
 	}
+}
+
+// numberCaption writes a number of SQL with the visitor's decimal mark, and without the zeros that end its fraction.
+func numberCaption(number, decimalMark string) string {
+	if strings.Contains(number, ".") {
+		number = strings.TrimSuffix(strings.TrimRight(number, "0"), ".")
+	}
+	return strings.Replace(number, ".", decimalMark, 1)
 }

@@ -22,7 +22,7 @@ func (e *execution) checkParameters(ctx context.Context) (warning string, err er
 	for i, t := range all {
 		name := all.at(i + 1).Text
 		text := e.Params[name]
-		if !t.Is(":") || !e.mayMisread(text) || isAny(all.at(i-1), textOperators) || isAny(all.at(i-2), textFunctions) {
+		if !t.Is(":") || !e.mayMisread(text) || all.takesText(i) {
 			continue
 		}
 		if known == nil {
@@ -48,6 +48,11 @@ func (e *execution) checkParameters(ctx context.Context) (warning string, err er
 		}
 	}
 	return warning, nil
+}
+
+// takesText reports whether the parameter at i follows an operator or a function for texts.
+func (ts tokens) takesText(i int) bool {
+	return isAny(ts.at(i-1), textOperators) || isAny(ts.at(i-2), textFunctions)
 }
 
 // columnBeside returns the column that the parameter at i is compared with or assigned to, or "".

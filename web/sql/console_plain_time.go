@@ -9,10 +9,11 @@ import (
 
 // plainTimes replaces the timestamps of a row by what people and spreadsheets read: the clock of the query's zone,
 // or only the date at midnight. A month from date_trunc becomes 2026-01-01, and not 2026-01-01T00:00:00+01:00.
+// A column of SQLite is left alone, since each of its texts may have another offset.
 func plainTimes(row []any, columns []storage.SQLColumn) []any {
 	for i, value := range row {
 		iso, isText := value.(string)
-		if !isText || !strings.HasPrefix(strings.ToLower(columns[i].Declared), "timestamp") {
+		if !isText || !columns[i].PostgreSQL || !strings.HasPrefix(columns[i].Declared, "timestamp") {
 			continue
 		}
 

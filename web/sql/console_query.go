@@ -32,6 +32,7 @@ type query struct {
 	Is          []filter          // columns that must have a value
 	Has         []filter          // columns that must pass a test
 	NotNull     []string          // columns that must have any value
+	AsTyped     []string          // numbers such as 1.200, whose point the visitor has confirmed
 	View        string            // table, chart or plan
 	Chart       string            // bar or line
 	X           string            // the column on the x axis
@@ -67,6 +68,7 @@ const (
 	keySaved   = "_saved"
 	keyBy      = "_by"
 	keyNotNull = "_notnull"
+	keyAsTyped = "_point"
 
 	keyImported = "_imported" // how many rows an import has just stored
 )
@@ -106,7 +108,8 @@ func parseQuery(database string, form url.Values) query {
 	q := query{Database: database, SQL: form.Get(keySQL), Params: map[string]string{}, View: cmp.Or(form.Get(keyView), "table"),
 		Chart: cmp.Or(form.Get(keyChart), "bar"), X: form.Get(keyX), Y: form[keyY], Format: form.Get(keyFormat),
 		Consistency: storage.Consistency(form.Get(keyMode)), Write: form.Get(keyWrite) != "",
-		typed: isTyped(form), SavedAs: form.Get(keySaved), By: form.Get(keyBy), NotNull: slices.Clone(form[keyNotNull])}
+		typed: isTyped(form), SavedAs: form.Get(keySaved), By: form.Get(keyBy), NotNull: slices.Clone(form[keyNotNull]),
+		AsTyped: form[keyAsTyped]}
 	if table := form.Get(keyTable); table != "" && q.SQL == "" {
 		q.SQL = "SELECT * FROM " + tableSQL(table)
 	}
@@ -211,6 +214,10 @@ func (q query) form() url.Values {
 
 	for _, column := range q.NotNull {
 		form.Add(keyNotNull, column)
+	}
+
+	for _, number := range q.AsTyped {
+		form.Add(keyAsTyped, number)
 	}
 
 	set(keySaved, q.SavedAs, "")

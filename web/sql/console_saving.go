@@ -85,15 +85,23 @@ func (c *Console) save(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 		return c.showOffer(w, r, v, q, question, http.StatusOK)
 	}
 
-	if err := c.storeQuery(ctx, v, saved, stored, form); web.StatusOf(err) != http.StatusInternalServerError {
-		problem, detail := v.Wrong(err)
-		return c.showOffer(w, r, v, q, &offer{Text: problem + " " + detail, Action: q.Saving(), Rename: form}, web.StatusOf(err))
-	} else if err != nil {
-		return err
+	if err := c.storeQuery(ctx, v, saved, stored, form); err != nil {
+		return c.refuseSaving(w, r, v, q, err)
 	}
 
 	http.Redirect(w, r, saved.url(), http.StatusSeeOther)
 	return nil
+}
+
+// refuseSaving shows a query with the reason why it was not saved, and its form again.
+func (c *Console) refuseSaving(w http.ResponseWriter, r *http.Request, v *web.Visit, q query, refusal error) error {
+	status := web.StatusOf(refusal)
+	if status == http.StatusInternalServerError {
+		return refusal
+	}
+
+	problem, detail := v.Wrong(refusal)
+	return c.showOffer(w, r, v, q, &offer{Text: problem + " " + detail, Action: q.Saving(), Rename: r.PostForm}, status)
 }
 
 // toStore returns q as a form saves it. existing is the query that it replaces, or nil.

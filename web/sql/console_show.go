@@ -47,6 +47,7 @@ type page struct {
 	Fields     []field // parameters of the statement
 	Unfilled   bool    // one of them has not been asked for yet
 	Offer      *offer
+	Question   *numberQuestion // the statement waits for its answer
 	Saved      []savedEntry
 	Ready      []NamedQuery // the database's built-in queries
 	Schema     *schema
@@ -187,8 +188,12 @@ func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http
 		p.Translated = c.offerDialect(ctx, v, p)
 	}
 
+	if err == nil {
+		p.Question = e.askAboutNumbers(ctx, p, v.T("number.point"))
+	}
+
 	p.Writes = p.Writes && !e.explains()
-	if err != nil || p.Writes || e.firstSQL == "" {
+	if err != nil || p.Question != nil || p.Writes || e.firstSQL == "" {
 		return c.render(w, r, v, p, err)
 	}
 

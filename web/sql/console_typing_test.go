@@ -1,8 +1,11 @@
 package sql
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
 
 	"trivet/web/internal/formtest"
@@ -64,9 +67,38 @@ func TestTypedNumbers(t *testing.T) {
 
 		ann.post("/language", 0, "language", "de")
 		ann.editTable("t").Click("id=1/v").Type("value", "5%").Click("save-cell").Says(`value="5%"`, "Zahl")
+		ann.exec("CREATE TABLE r (id integer PRIMARY KEY, v real); INSERT INTO r VALUES (1, 0)")
+		ann.editTable("r").Click("id=1/v").Type("value", "1e999").Click("save-cell").Says(`value="1e999"`, "Zahl")
 		p := ann.editTable("t").Type("value.id", "2", "value.v", "2.500").Click("insert").Says("<bdi>2,5</bdi>", "<bdi>2500</bdi>")
 		p.Type("read.value.v", "2500").Click("insert")
 		ann.expect("SELECT id FROM t WHERE v = 2500", "2")
+	})
+}
+
+func TestFiltersAndParametersAskWhatANumberMeans(t *testing.T) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
+		ann.exec("CREATE TABLE t (code text, v numeric); INSERT INTO t VALUES ('1.200', 500), ('large', 5000)")
+		filtered := url.Values{"_table": {"t"}, "_has.v": {"> 1.200"}}
+		ask := func(sql string) *formtest.Page {
+			return ann.open("/sql/shop", url.Values{"sql": {sql}, "n": {"1.200"}})
+		}
+		ann.open("/sql/shop", filtered).Says(">500<")
+
+		ann.post("/language", 0, "language", "de")
+		for _, p := range []*formtest.Page{
+			ann.open("/sql/shop", filtered),
+			ask("SELECT * FROM t WHERE v > :n"),
+			ask("SELECT code, sum(v) FROM t GROUP BY 1 HAVING sum(v) > :n"),
+		} {
+			p.Says("!>large<").Click("1200").Says(">large<", "!>500<")
+			p.Click("1,2").Says(">large<", ">500<")
+		}
+		ask("SELECT v FROM t WHERE code = :n").Says(">500<")
+
+		p := ann.open("/sql/shop", url.Values{"sql": {"UPDATE t SET v = :n"}, "n": {"1.200"}, "_write": {"1"}})
+		p.Click("1,2").Click("Probelauf").Click("1")
+		ann.expect("SELECT count(*) FROM t WHERE v = 1.2", "2")
+		ann.lacks(ann.post("/sql/shop", http.StatusOK, "sql", "UPDATE t SET v = :n", "n", "1.200"), `name="commit"`)
 	})
 }
 
@@ -133,6 +165,14 @@ func TestOwnerSharesDatabase(t *testing.T) {
 	bob.post("/sql/shop/access", http.StatusNotFound, "address", "bob@example.org", "privilege", "own")
 	p.Click("Undo")
 	bob.lacks(bob.get("/sql/shop", http.StatusOK), "Write mode", "/access")
+
+	owner, err := ann.store.AccountByAddress(t.Context(), "ann@example.org")
+	if err := errors.Join(err, ann.store.WriteJournal(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	if e, _, err := ann.store.LastChange(t.Context(), owner.ID, "database.revoke"); e.Text != "shop bob@example.org" {
+		t.Errorf("got the audit entry %+v (%v), want the end of Bob's access", e, err)
+	}
 }
 
 func TestChartStaysOnTheDashboard(t *testing.T) {
@@ -153,19 +193,26 @@ func TestSaveAsksIfAnotherWindowHasChangedTheQuery(t *testing.T) {
 }
 
 func TestChartsOfMonthsAndNulls(t *testing.T) {
-	inDialects(t, func(ann *consoleFixture, _ bool) {
+	inDialects(t, func(ann *consoleFixture, postgreSQL bool) {
 		chart := func(kind, sql string) *formtest.Page {
 			return ann.open("/sql/shop", url.Values{"sql": {sql}, "_view": {"chart"}, "_chart": {kind}})
 		}
 
 		const months = "SELECT 2026 AS year, 1 + id % 3 AS month, count(*) AS total FROM orders GROUP BY 1, 2 ORDER BY 2"
 		chart("auto", months).Says("total, Jan 2026: 66", "total, Mar 2026: 67", "!<title>month")
+		const unnamed = "SELECT 2026, CAST(%s AS integer), count(*) AS total FROM orders GROUP BY 1, 2 ORDER BY 2"
+		month := map[bool]string{false: "strftime('%m', '2026-0' || (1 + id % 3) || '-01')", true: "extract(month FROM make_date(2026, 1 + id % 3, 1))"}
+		chart("auto", fmt.Sprintf(unnamed, month[postgreSQL])).Says("total, Jan 2026: 66")
+		chart("auto", strings.Replace(months, "AS month", "AS branch", 1)).Says("!Jan 2026", "<option selected>branch")
 		chart("bar", "SELECT name, nullif(id, 2) AS n FROM customer").Says(`<th scope="row">Carl</th>`)
 	})
 }
 
 func TestSpreadsheetsGetPlainTimes(t *testing.T) {
 	ann := newConsoleFixture(t).as("ann")
+	ann.exec("CREATE TABLE call (at timestamp); INSERT INTO call VALUES ('2026-01-15T12:30:00+05:00')") // SQLite keeps any offset
+	ann.has(ann.get("/sql/shop", http.StatusOK, "_table", "call", "_format", "spreadsheet"), "12:30:00+05:00")
+
 	makePostgreSQL(t, ann.store)
 	const sql = "SELECT date_trunc('month', t), t, '2026-01-01T00:00:00+01:00' FROM (SELECT timestamptz '2026-01-15 12:30Z' AS t) AS x"
 	got := ann.get("/sql/shop", http.StatusOK, "sql", sql, "_format", "spreadsheet", "_zone", "Europe/Berlin")

@@ -44,6 +44,9 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 	if err := e.describe(ctx, p); err != nil || p.Unfilled && !form.Has("commit") {
 		return c.render(w, r, v, p, err)
 	}
+	if p.Question = e.askAboutNumbers(ctx, p, v.T("number.point")); p.Question != nil {
+		return c.render(w, r, v, p, nil)
+	}
 	if !p.Writes || q.View == "plan" {
 		http.Redirect(w, r, q.url(), http.StatusSeeOther) // a read needs only its URL
 		return nil
