@@ -177,8 +177,7 @@ func (m *composer) newForm(r *http.Request, v *web.Visit, identities service.Ide
 	return c, nil
 }
 
-// editDraft shows the form for a stored draft. A draft that is about to be sent is recalled, so
-// that it does not leave while it is edited. One that is scheduled for later is only displayed.
+// editDraft shows the form for a stored draft.
 func (m *composer) editDraft(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, u, q := r.Context(), m.user(v), r.URL.Query()
 	d, err := openLatestDraft(ctx, u, parseRef(q.Get("draft")), q.Get("id"))
@@ -197,17 +196,33 @@ func (m *composer) editDraft(w http.ResponseWriter, r *http.Request, v *web.Visi
 		return err
 	}
 	if entry, waiting := outbox[ref.UID]; waiting {
-		outdated := refName(ref) != q.Get("draft") // an old URL must not stop the message
-		if entry.Problem == "" && (outdated || !askedByPerson(r) || entry.Due.After(m.now().Add(UndoTime))) {
-			return redirect(w, r, messagePath(ref))
-		}
-		c.Source = cmp.Or(sourceOf(entry), c.Source)
-		c.Problem, c.Refused = entry.Problem, entry.Problem != ""
-		if _, err := u.Recall(ctx, entry.ID); err != nil && !errors.Is(err, service.ErrAlreadySent) {
-			return err
-		}
+		return m.editWaiting(w, r, v, c, entry)
 	}
 	return m.showForm(w, r, v, c, http.StatusOK)
+}
+
+// editWaiting opens a draft that is in the outbox. One that is about to be sent is recalled, so that it does
+// not leave while it is edited, and the page says so. One that is scheduled for later is only displayed.
+func (m *composer) editWaiting(
+	w http.ResponseWriter, r *http.Request, v *web.Visit, c *composeForm, entry storage.Outgoing,
+) error {
+	c.Source = cmp.Or(sourceOf(entry), c.Source)
+	c.Problem, c.Refused = entry.Problem, entry.Problem != ""
+	outdated := c.Draft() != r.URL.Query().Get("draft") // an old URL must not stop the message
+	if !c.Refused && (outdated || !askedByPerson(r) || entry.Due.After(m.now().Add(UndoTime))) {
+		return redirect(w, r, messagePath(c.stored))
+	}
+
+	_, err := m.user(v).Recall(r.Context(), entry.ID)
+	switch {
+	case err != nil && !errors.Is(err, service.ErrAlreadySent):
+		return err
+	case c.Refused:
+		return m.showForm(w, r, v, c, http.StatusOK)
+	case err != nil: // sending has begun, or another request has recalled it
+		return redirect(w, r, messagePath(c.stored))
+	}
+	return redirect(w, r, withResult(c.Path(), "recalled"))
 }
 
 // applyMailto fills the draft from a mailto URL (RFC 6068).

@@ -94,6 +94,16 @@ func TestOlderTabDoesNotRepeatWhatAnotherHasSent(t *testing.T) {
 	h.has(h.wantSent(1), "Price is 200")
 }
 
+func TestOpeningDraftBeforeItLeavesSaysTakenBack(t *testing.T) {
+	h := newHouse(t)
+	h.submit(200, "/mail/compose", "do", "send", "to", "kim@far.example", "subject", "Offer", "text", "Price is 100")
+	draft := "/mail/compose?draft=" + messageName(h.boxes["Drafts"].ID, 1)
+
+	h.has(h.page(draft), "Taken back. It is a draft again.", `id="write"`, "Price is 100")
+	h.hasNot(h.page(draft), "Taken back")
+	h.wantSent(0)
+}
+
 func TestServerConfirmsSentForm(t *testing.T) {
 	forNewAndSavedForm(t, func(h *house, form url.Values) {
 		want := func(status int) {
