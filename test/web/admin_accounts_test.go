@@ -29,7 +29,7 @@ func TestBrowserSharedMailboxIsAddedAndRemoved(t *testing.T) {
 
 	b.Send("token-add", "Copy it now", "name", "laptop")
 	b.Send("token-remove", "Remove laptop?")
-	b.Shots("question")
+	b.Accessible(browser.Checker(t), "question")
 	b.Do("agree", browser.Click("dialog button.danger"))
 	b.Gone("laptop")
 

@@ -154,9 +154,9 @@ var remedies = map[string]remedy{
 func (f finding) Remedy() remedy { return remedies[f.Texts.Advice.Key] }
 
 // NeedsShell reports whether the finding has a command for which no page stands in.
-func (f finding) NeedsShell() bool {
+func (f finding) NeedsShell(v *web.Visit) bool {
 	hasPage := strings.HasPrefix(f.Remedy().Path, "/admin")
-	return len(f.Commands()) > 0 || !hasPage && web.NamesShell(f.Texts.Found.String()+"; "+f.Texts.Advice.String())
+	return len(f.Commands()) > 0 || !hasPage && web.NamesShell(v.SayAll(f.Texts.Found)+"; "+v.SayAll(f.Texts.Advice))
 }
 
 // zoneLine matches a DNS record, or one that is commented out.
