@@ -3,6 +3,7 @@ package sql
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -22,6 +23,7 @@ const (
 	fieldSchedule  = "schedule"  // in JSON, when a removal is undone
 	fieldPaused    = "paused"
 	keyRemove      = "_remove"
+	keySaving      = "_saving" // see openSaving
 )
 
 // keepShared is the value of fieldShared that shares only the query which is shared already, and no new one.
@@ -61,6 +63,11 @@ func (s savedEntry) Version() string { return digest(s.url(), s.Shared) }
 
 // save keeps a query under a name. It asks before it replaces one that the page has not shown, or that others get.
 func (c *Console) save(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+	if r.PostFormValue(keySaving) != "" {
+		openSaving(w, r)
+		return nil
+	}
+
 	ctx := r.Context()
 	q := parseQuery(r.PathValue("database"), r.URL.Query())
 	q.SQL = r.PostFormValue("sql")
@@ -91,6 +98,18 @@ func (c *Console) save(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 
 	http.Redirect(w, r, saved.url(), http.StatusSeeOther)
 	return nil
+}
+
+// openSaving answers Save in a browser without script. That button sends the statement's form, since it may have text
+// that has not run. The next page runs that text, and has the form that saves it.
+func openSaving(w http.ResponseWriter, r *http.Request) {
+	form := r.URL.Query()
+	maps.Copy(form, r.PostForm)
+
+	q := parseQuery(r.PathValue("database"), form)
+	form = q.form()
+	form.Set(keySaving, "open")
+	http.Redirect(w, r, query{Database: q.Database}.url()+"?"+form.Encode(), http.StatusSeeOther)
 }
 
 // refuseSaving shows a query with the reason why it was not saved, and its form again.

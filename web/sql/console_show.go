@@ -47,6 +47,7 @@ type page struct {
 	Fields     []field // parameters of the statement
 	Unfilled   bool    // one of them has not been asked for yet
 	Offer      *offer
+	Saves      bool            // the form that saves the query is open
 	Question   *numberQuestion // the statement waits for its answer
 	Saved      []savedEntry
 	Ready      []NamedQuery // the database's built-in queries
@@ -174,6 +175,7 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 
 	p.Changed = r.URL.Query().Get(keyChanged)
 	p.Imported = r.URL.Query().Get(keyImported)
+	p.Saves = r.URL.Query().Has(keySaving)
 	p.editing = parseEditing(r.URL.Query())
 	return c.showResult(ctx, w, r, v, e, p)
 }

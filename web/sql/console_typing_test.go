@@ -185,6 +185,14 @@ func TestChartStaysOnTheDashboard(t *testing.T) {
 	ann.has(ann.get("/sql/shop/dashboard", http.StatusOK), "No charts yet")
 }
 
+func TestSaveWithoutScriptTakesTextThatHasNotRun(t *testing.T) {
+	ann := newConsoleFixture(t).as("ann")
+	p := ann.open("/sql/shop", url.Values{"sql": {"SELECT :n AS old"}, "n": {"1"}})
+	p = p.Type("sql", "SELECT :n AS fresh", "n", "42").Click("open").Says(`<details class="menu" open>`)
+	p.Type("name", "Mine").Click("Save")
+	ann.open("/sql/shop", nil).Click("Mine").Says("SELECT :n AS fresh", `value="42"`)
+}
+
 func TestSaveAsksIfAnotherWindowHasChangedTheQuery(t *testing.T) {
 	ann := newConsoleFixture(t).as("ann")
 	first := ann.open("/sql/shop", url.Values{"sql": {"SELECT 111"}}).Type("name", "Mine").Click("Save")
