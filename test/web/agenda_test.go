@@ -243,6 +243,12 @@ func TestAgendaByMouseAndKeyboard(t *testing.T) {
 	a.Text("“Zoe” was deleted")
 	a.Follow("Undo")
 	a.Until(`document.querySelector("header img.face")?.naturalWidth === 512`)
+
+	a.Follow("Edit")
+	a.Asked() // forgets earlier questions
+	a.Do("a last name", chromedp.SendKeys("[name=name-0-0]", "Berg"), browser.Click(".people .person"))
+	a.node.Wait("the question whether to leave the editor", func() bool { return a.Asked() != nil })
+	a.Until(`document.querySelector("[name=name-0-0]")?.value === "Berg"`)
 }
 
 func (a agenda) choosePhoto(side int) {
