@@ -59,7 +59,7 @@ export function isChanged(field) {
 export function isTyped(form) {
   if (!root.dataset.account || !form.matches('[method="post"]:not([data-hold])')) return false;
   const counts = form.matches("[data-save], [data-edits]") ? "*" : 'textarea, input:not([type="checkbox"], [type="radio"])';
-  return form.hasAttribute("data-typed") || [...form.elements].some((f) => f.matches(counts) && f.type !== "password" && isChanged(f));
+  return form.hasAttribute("data-typed") || [...form.elements].some((f) => f.matches(counts) && !f.matches('[type="password"], [data-hold]') && isChanged(f));
 }
 
 let agreed; // whether the user has agreed to leave what is typed, or is sending it
@@ -219,14 +219,13 @@ async function request(url, { form, body, bar, keep = false, replace = !!body, q
     if (body && showQuestion(next)) return (questioned = form), false;
     const patch = isSameApp(next, answer, quiet) && new Patch(next, { quiet, form, sent, refused });
     if (!patch || (patch.loses && (quiet || refused))) return quiet ? false : leaveFor(next, answer, form, refused);
-    if (patch.loses && !confirm(root.dataset.leave)) return stay(form, body);
+    if (patch.loses && !confirm(root.dataset.leave)) return stay(form, !!body && answer.redirected);
     if (!quiet) objection?.remove();
     if (!keep && !refused && answer.url !== location.href) history[replace ? "replaceState" : "pushState"](null, "", answer.url);
     shownAt = location.href;
     patch.apply();
     if (body && !answer.redirected) showOutcome();
     document.dispatchEvent(new CustomEvent("tv:shown", { detail: { posted: !!body, quiet, asked, form, refused } }));
-    guardRow();
     return !refused;
   } catch (e) {
     if (html !== undefined) { // the answer has come, so the error is the script's
@@ -260,10 +259,10 @@ function leaveFor(next, answer, form, refused) {
 }
 
 let shownAt = location.href; // the address of the page that is shown, which Back has already changed
-// stay keeps the page because of what is typed in it. A form that was posted has still had its effect.
-function stay(form, body) {
+// stay keeps the page because of what is typed in it. A form that was stored has still had its effect.
+function stay(form, stored) {
   if (wentBack) history.pushState(null, "", shownAt);
-  if (!body) return false;
+  if (!stored) return false;
   form?.reset();
   refresh();
   return true;
@@ -291,28 +290,6 @@ export function refresh() {
     if (!shown && (asking || engaged())) refresh();
   }, 200);
 }
-
-// A click is meant for the row that was under the pointer. One that has just moved there takes none, as after a double click.
-let pointer, clicked;
-const rowOf = (element) => element?.closest?.("li, tr");
-function guardRow() {
-  const row = pointer && rowOf(document.elementFromPoint(pointer.x, pointer.y));
-  if (!row || row === pointer.row) return;
-  pointer.row = row;
-  row.dataset.arrived = "";
-  setTimeout(() => delete row.dataset.arrived, 500);
-}
-for (const type of ["pointermove", "pointerdown"]) addEventListener(type, ({ clientX: x, clientY: y, target }) => {
-  if (pointer && Math.hypot(x - pointer.x, y - pointer.y) < 8) return;
-  if (pointer?.row) delete pointer.row.dataset.arrived;
-  pointer = { x, y, row: rowOf(target) };
-}, true);
-addEventListener("click", (e) => {
-  const begunElsewhere = e.detail > 1 && !clicked; // on the page before this one
-  if (e.detail && e.target.closest?.(begunElsewhere ? "button" : "[data-arrived] button")) return e.preventDefault(), e.stopImmediatePropagation();
-  clicked = true;
-  setTimeout(guardRow);
-}, true);
 
 /** cancel abandons the visit that is under way. */
 export const cancel = () => asking?.abort();
