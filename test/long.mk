@@ -6,7 +6,7 @@ MORE_STAGES := more-mail more-sql more-web more-apps more-cluster more-states
 RELEASE_STAGES := $(MORE_STAGES) test-race-all \
 	meaning test-package recipes machine machine-docker reproducible vet-darwin zones \
 	sqltools clients davclients webkit samba packages workerd \
-	models delivery postfix schedules sqlforms sqlslips sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
+	models pages delivery postfix schedules sqlforms sqlslips sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
 	nemesis-mail nemesis-sql nemesis-outbox nemesis-250ms pauses failover-haproxy failover-keepalived failover-dns \
 	powercut trickle queue backups years sick founding memory tier big sqlbig \
 	try-small-benchmarks try-benchmarks
@@ -104,6 +104,9 @@ reach: build ## follow the mail of 1,000 generated firms through Postfix to its 
 
 delivery: reach ## also compare deliveries in 500 random directories with their model
 	TRIVET_DELIVERY_RUNS=500 $(LONG) '^TestDeliveryModel$$' ./internal/feature/sqlmail
+
+pages: build ## let two people use the pages at random for 2,400 steps
+	TRIVET_STEPS=2400 $(LONG) '^TestPagesAtRandom$$' ./test/web
 
 postfix: build ## compare 2,000 generated deliveries with Postfix's (needs root)
 	TRIVET_POSTFIX_CASES=2000 $(LONG) '^TestBesidePostfix$$' ./test/mail

@@ -1,0 +1,165 @@
+package web
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"trivet/internal/testkit/await"
+	"trivet/test/internal/browser"
+	"trivet/test/internal/harness"
+)
+
+func newAdminBrowser(t *testing.T, path string, flags ...string) (*harness.Node, *browser.Browser) {
+	n, _ := harness.NewTLSNode(t, append([]string{"--resolver", "off"}, flags...)...)
+	b := browser.New(t, n)
+	b.Do("a desk", chromedp.EmulateViewport(1280, 800))
+	b.Open(path)
+	b.LogIn("admin@"+domain, password)
+	return n, b
+}
+
+// middleOf returns the middle of an element.
+func middleOf(b *browser.Browser, selector string) (x, y float64) {
+	b.T.Helper()
+	b.Do("find "+selector, chromedp.WaitReady(selector))
+	at, err := chromedp.Run(b.Ctx, chromedp.Evaluate[[2]float64](fmt.Sprintf(
+		`(r => [r.x + r.width/2, r.y + r.height/2])(document.querySelector(%q).getBoundingClientRect())`, selector)))
+	if err != nil {
+		b.T.Fatal(err)
+	}
+	return at[0], at[1]
+}
+
+// uncovered waits until a click on the middle of an element would reach it.
+func uncovered(b *browser.Browser, selector string) {
+	b.T.Helper()
+	x, y := middleOf(b, selector)
+	b.Until(fmt.Sprintf(`!!document.querySelector(".toast") && document.elementFromPoint(%f, %f).closest(%q) !== null`, x, y, selector))
+}
+
+func TestBrowserSecondClickSparesTheNextRow(t *testing.T) {
+	t.Parallel()
+	zone := harness.NewZone(t, harness.StrangerRecords("here.example")...)
+	n, b := newAdminBrowser(t, "/admin", "--resolver", zone.Address)
+	n.Command("", "spam", "settings", "--challenge-from", "0")
+	n.Command("", "spam", "challenge", "admin@"+domain, "refuse")
+	for _, sender := range []string{"bea", "cem", "dee"} {
+		n.Challenged(sender+"@here.example", sender, "", "admin@"+domain)
+	}
+
+	// The second click comes as soon as the next row is there, however slow this machine is.
+	b.Open("/mail/challenged")
+	x, y := middleOf(b, ".people li button")
+	b.Do("click twice", chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`document.addEventListener("tv:shown", () => {
+		const click = new MouseEvent("click", {detail: 2, bubbles: true, cancelable: true});
+		window.taken = document.elementFromPoint(%f, %f).closest("button").dispatchEvent(click);
+	}, {once: true})`, x, y)), chromedp.MouseClickXY(x, y))
+	b.Until(`window.taken === false && document.querySelectorAll(".people li").length === 2`)
+
+	b.Do("mean the next row", browser.Click(".people li button"))
+	b.Until(`document.querySelectorAll(".people li").length === 1`)
+	if got := n.MailboxSize("admin", "INBOX"); got != 2 {
+		t.Errorf("%d messages were delivered, want 2", got)
+	}
+}
+
+func TestBrowserUndoOutlastsOtherNotices(t *testing.T) {
+	t.Parallel()
+	d := newMailDayOf(t, 3)
+	d.Do("a phone", chromedp.EmulateViewport(390, 844))
+	d.Do("let no notice expire, however slow this machine is", chromedp.Evaluate[chromedp.Void](`{
+		const plain = setTimeout;
+		window.setTimeout = (run, delay) => plain(run, delay < 5000 ? delay : 1e9);
+	}`))
+	d.TypeAhead("jo")
+	d.reads(1)
+	d.TypeAhead("#")
+	d.reads(2)
+	d.Text("Undo")
+
+	d.node.Put("admin", "INBOX", 0, "From: Kim <kim@far.example>\nSubject: Meanwhile\n\nHello\n")
+	d.holds(`[...document.querySelectorAll(".toast")].some((toast) => toast.textContent.includes("Meanwhile"))`)
+	uncovered(d.Browser, `.answer [data-key="r"]`)
+	uncovered(d.Browser, `.reader [value="trash"]`)
+	d.Shots("mail-notices")
+	d.TypeAhead("s")
+	d.holds(`$('.reader [aria-pressed="true"]')`)
+
+	d.Follow("Undo")
+	d.node.Wait("the message to return", func() bool { return d.node.MailboxSize("admin", "INBOX") == 4 })
+}
+
+// Mail that arrives after all of a folder was selected is listed, and not selected.
+func TestBrowserSelectionOfAllSparesLaterMail(t *testing.T) {
+	t.Parallel()
+	d := newMailDayOf(t, 55)
+	d.Do("select all", browser.Click(".mails .pick:has([data-all])"), browser.Click(".every input"))
+	d.node.Put("admin", "INBOX", 0, "From: Kim <kim@far.example>\nSubject: Meanwhile\n\nHello\n")
+	d.holds(`$(".head .range").textContent.includes("56") && $(".chosen").textContent.includes("55")`)
+
+	d.Do("archive", browser.Click(`.mails > .acts [value="archive"]`))
+	d.lists(1)
+	d.holds(`$(".mail").textContent.includes("Meanwhile")`)
+}
+
+func TestBrowserShowsControlsAfterRefusal(t *testing.T) {
+	t.Parallel()
+	const dan = "dan@" + domain
+	n, b := newAdminBrowser(t, "/admin")
+	n.Command(password, "account", "add", dan, "--password-stdin")
+	n.Command("", "account", "remove", dan)
+	n.Command(password, "account", "add", dan, "--password-stdin")
+
+	b.Open("/admin/accounts")
+	b.Do("restore", browser.Click("#removed button[name=name]"), chromedp.WaitVisible("#removed [name=as]:focus"))
+	b.Press("daniel@" + domain + "\r")
+	b.Until(`!!document.querySelector('tbody a[href*="daniel"]')`)
+}
+
+// A page that follows the server goes on after a refusal, and keeps the refusal, the text and the focus.
+func TestBrowserFollowsAfterRefusal(t *testing.T) {
+	t.Parallel()
+	n, b := newAdminBrowser(t, "/admin/cluster")
+	b.Send("service-name", "", "name", "not a name")
+	b.Do("be refused", chromedp.WaitVisible("main .notice.fail"))
+	b.Do("go on typing", browser.Click(browser.Form("service-name")+" [name=name]"))
+
+	n.Command("", "listen", "sql", "127.0.0.1:0")
+	b.Until(`!document.querySelector('form:has([value="listen"])')`)
+	b.Until(`document.activeElement.value === "not a name" && !!document.querySelector("main .notice.fail")`)
+}
+
+func TestBrowserAsksBeforeTypedTextGoes(t *testing.T) {
+	t.Parallel()
+	const name = `form:has([value="account-add"]) [name=name]`
+	_, b := newAdminBrowser(t, "/admin")
+	b.Do("type", browser.Click(`.side [href="/admin/accounts"]`), browser.Click("details.add summary"), chromedp.SendKeys(name, "Zoe"))
+
+	for how, leave := range map[string]chromedp.Action[chromedp.Void]{
+		"a link":             browser.Click(`.side [href="/admin/domains"]`),
+		"a link to a room":   browser.Click(`.bar [href="/mail"]`),
+		"the browser's Back": chromedp.Evaluate[chromedp.Void]("history.back()"),
+	} {
+		b.Do("leave by "+how, leave)
+		await.True(t, "a question after "+how, func() bool { return len(b.Asked()) > 0 })
+		b.Until(fmt.Sprintf(`location.pathname === "/admin/accounts" && document.querySelector(%q).value === "Zoe"`, name))
+	}
+
+	b.Agree(true)
+	b.Do("leave", browser.Click(`.side [href="/admin/domains"]`))
+	b.Until(`location.pathname === "/admin/domains"`)
+}
+
+func TestBrowserToastLeavesSaveFree(t *testing.T) {
+	t.Parallel()
+	_, b := newAdminBrowser(t, "/admin/accounts/admin@"+domain)
+	b.Unfold("#display-name")
+	b.Do("save", chromedp.SendKeys("#display-name", "Ann"), browser.Click(".savebar .primary"))
+	b.Do("be told", chromedp.WaitVisible(".toast"))
+	b.Unfold("#display-name")
+	b.Do("type again", chromedp.SendKeys("#display-name", "a"), chromedp.WaitVisible(".savebar"))
+	b.Until(`document.querySelector(".toast").getBoundingClientRect().right <= document.querySelector(".savebar").getBoundingClientRect().left`)
+	b.Shots("toast-beside-savebar")
+}
