@@ -68,9 +68,18 @@ func senderSteps(now, wanted settingsText, step func(string, any, string, ...any
 		}
 		for sender, action := range sorted(after) {
 			if before[sender] != action {
-				step(senderOperations[action], part.Sender{Scope: scope, Sender: sender}, "%s %s for %s", action, sender, scope)
+				step(senderOperations[action], senderInput(action, scope, sender), "%s %s for %s", action, sender, scope)
 			}
 		}
 	}
 	return nil
+}
+
+// senderInput returns the input of an action's operation. An exported list may block a local sender, and must
+// still be accepted by a rebuilt server.
+func senderInput(action state.Action, scope, sender string) any {
+	if action == state.Allow {
+		return part.Sender{Scope: scope, Sender: sender}
+	}
+	return part.Unwanted{Scope: scope, Sender: sender, Forged: true}
 }

@@ -84,36 +84,50 @@ func errNoScope(scope string) error {
 		Hint: "a list belongs to an account, a hosted domain, or * for the server"}
 }
 
-// Set allows or blocks a sender for a scope. The names of r may be as a user has written them.
-func (s Service) Set(ctx context.Context, r state.Rule) (_ Listed, err error) {
-	if ruleReasons[r.Action] == "" {
-		return Listed{}, &storage.Error{Op: "list a sender", Kind: storage.KindInvalid, Hint: "the actions are allow, block and reject"}
-	}
-	var account int64
-	r.Scope, account, err = s.findScope(ctx, r.Scope)
+// Set allows or blocks a sender for a scope. The names of r may be as a user has written them. It refuses to
+// block a local sender.
+func (s Service) Set(ctx context.Context, r state.Rule) (Listed, error) {
+	r, err := s.canonicalRule(ctx, r)
 	if err != nil {
 		return Listed{}, err
 	}
-	r.Sender, err = CanonicalSender(r.Sender)
-	if err != nil {
+	if err := s.checkEffective(ctx, r); err != nil {
 		return Listed{}, err
 	}
+	return listedRule(r), s.Store.Corrections.SetRule(ctx, r)
+}
 
-	if err := s.checkEffective(ctx, r, account != 0); err != nil {
+// SetAgainstForgers is like [Service.Set], and also takes a local sender. The rule then stops the mail from other
+// servers that has this sender's address.
+func (s Service) SetAgainstForgers(ctx context.Context, r state.Rule) (Listed, error) {
+	r, err := s.canonicalRule(ctx, r)
+	if err != nil {
 		return Listed{}, err
+	}
+	return listedRule(r), s.Store.Corrections.SetRule(ctx, r)
+}
+
+// canonicalRule returns a new rule as it is stored.
+func (s Service) canonicalRule(ctx context.Context, r state.Rule) (_ state.Rule, err error) {
+	if ruleReasons[r.Action] == "" {
+		return r, &storage.Error{Op: "list a sender", Kind: storage.KindInvalid, Hint: "the actions are allow, block and reject"}
+	}
+	if r.Scope, _, err = s.findScope(ctx, r.Scope); err != nil {
+		return r, err
 	}
 
 	r.At = s.Now().UnixMilli()
-	return listedRule(r), s.Store.Corrections.SetRule(ctx, r)
+	r.Sender, err = CanonicalSender(r.Sender)
+	return r, err
 }
 
 // ErrLocalSender refuses to block a user of this server, whose mail does not pass the filter.
 var ErrLocalSender error = &storage.Error{Op: "block a sender", Kind: storage.KindInvalid,
-	Hint: "mail from this server's own users is never blocked; a rule can move it"}
+	Hint: "mail from this server's own users is never blocked; a rule can move it; --forged blocks those who forge the address"}
 
 // checkEffective refuses a new rule against a colleague. An administrator may still block a whole hosted
 // domain, which stops those who forge it.
-func (s Service) checkEffective(ctx context.Context, r state.Rule, personal bool) error {
+func (s Service) checkEffective(ctx context.Context, r state.Rule) error {
 	rules, err := s.Store.Corrections.Rules(ctx, r.Scope)
 	if err != nil || r.Action == state.Allow || rules[r.Sender].Action == r.Action {
 		return err
@@ -124,7 +138,7 @@ func (s Service) checkEffective(ctx context.Context, r state.Rule, personal bool
 		var to storage.Recipient
 		to, err = s.Store.Resolve(ctx, r.Sender)
 		local = len(to.Owners) > 0
-	} else if personal {
+	} else if personal := strings.Contains(r.Scope, "@"); personal {
 		local, err = s.isHosted(ctx, r.Sender)
 	}
 	if local {
