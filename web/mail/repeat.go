@@ -8,6 +8,7 @@ import (
 	"mime/multipart"
 	"net/http"
 	"net/url"
+	"strings"
 
 	service "trivet/internal/mail"
 	"trivet/storage"
@@ -20,7 +21,7 @@ var messageFields = []string{"once", "draft", "letter", "quoted", "carried", "fr
 	"inreplyto", "references", "receipt", "text", "html"}
 
 // sendingID returns the id that two posts share if they come from one form, without an edit between
-// them. It is empty for a post without the hidden field "once".
+// them. Moving the cursor is no edit. It is empty for a post without the hidden field "once".
 func sendingID(r *http.Request) (service.SendingID, error) {
 	form := formID(r.PostForm)
 	if form == "" {
@@ -29,7 +30,7 @@ func sendingID(r *http.Request) (service.SendingID, error) {
 
 	digest := sha256.New()
 	for _, name := range messageFields {
-		value := r.PostFormValue(name)
+		value := strings.ReplaceAll(r.PostFormValue(name), cursorMark, "")
 		fmt.Fprintf(digest, "%d:%s", len(value), value)
 	}
 	for _, upload := range r.MultipartForm.File["file"] {

@@ -68,6 +68,14 @@ func TestRepeatedFormSendsOnce(t *testing.T) {
 	})
 }
 
+func TestRepeatedFormSendsOnceAfterTheCursorHasMoved(t *testing.T) {
+	forNewAndSavedForm(t, func(h *house, form url.Values) {
+		h.write(with(form, "html", "<div>At noon."+cursorMark+"</div>"), nil)
+		h.write(with(form, "html", "<div>At"+cursorMark+" noon.</div>"), nil)
+		h.wantSent(1)
+	})
+}
+
 func TestRepeatedFormSendsAfterUndo(t *testing.T) {
 	forNewAndSavedForm(t, func(h *house, form url.Values) {
 		r, _ := h.write(form, nil)
