@@ -2,62 +2,66 @@ package mail
 
 import (
 	"context"
-	"crypto/sha256"
-	"fmt"
+	"crypto/rand"
 
 	"trivet/internal/mail/compose"
 	"trivet/storage"
 )
 
-// TemplatesMailbox is the name of the mailbox that holds the templates with files, which are too large for
-// a snippet. Mail clients use that name too.
+// TemplatesMailbox is the name of the mailbox that holds the files of templates, which are too large for a
+// snippet. Mail clients keep their own templates there too.
 const TemplatesMailbox = "Templates"
 
-func templateID(name string) SendingID {
-	digest := sha256.Sum256([]byte(name))
-	return SendingID(fmt.Sprintf("<%x@template.invalid>", digest[:16]))
-}
+// TemplateFiles names the message with a template's files. It is random, so that no other message is taken for
+// that one, and sent to a customer or deleted. The empty value names none.
+type TemplateFiles string
 
-// FindTemplate returns the message of the template with a name, or [ErrNoMessage].
-func (u *User) FindTemplate(ctx context.Context, name string) (Ref, error) {
-	b, err := u.store.Mailbox(ctx, u.Account.ID, TemplatesMailbox)
-	if isNotFound(err) {
-		return Ref{}, ErrNoMessage
-	} else if err != nil {
-		return Ref{}, err
-	}
+func (f TemplateFiles) messageID() string { return "<" + string(f) + "@template.invalid>" }
 
-	messages, err := u.service.newest(ctx, b.ID)
-	if err != nil {
-		return Ref{}, err
-	}
-	for _, m := range messages {
-		if templateID(name).names(m) {
-			return m.Ref(), nil
-		}
-	}
-	return Ref{}, ErrNoMessage
-}
-
-// SaveTemplate stores the message of a template, in place of an earlier one of that name.
-func (u *User) SaveTemplate(ctx context.Context, name string, m *compose.Message) error {
-	previous, err := u.FindTemplate(ctx, name)
-	if ignoreNotFound(err) != nil {
-		return err
-	}
+// SaveTemplateFiles stores a message with the files of a template.
+func (u *User) SaveTemplateFiles(ctx context.Context, m *compose.Message) (TemplateFiles, error) {
 	mailbox, err := u.EnsureMailbox(ctx, TemplatesMailbox)
 	if err != nil {
-		return err
+		return "", err
 	}
 
-	m.ID = string(templateID(name))
-	_, err = u.service.append(ctx, mailbox, m, storage.FlagSeen, previous)
-	return err
+	files := TemplateFiles(rand.Text())
+	m.ID, m.Date = files.messageID(), u.service.now()
+	_, err = u.service.append(ctx, mailbox, m, storage.FlagSeen, Ref{})
+	return files, err
 }
 
-// RemoveTemplate deletes the message of a template, if it has one.
-func (u *User) RemoveTemplate(ctx context.Context, name string) error {
-	ref, err := u.FindTemplate(ctx, name)
+// FindTemplateFiles returns the message with a template's files, or an error of KindNotFound. Of a message and
+// the copies that a mail client has made, it returns the first.
+func (u *User) FindTemplateFiles(ctx context.Context, files TemplateFiles) (found Ref, _ error) {
+	b, err := u.store.Mailbox(ctx, u.Account.ID, TemplatesMailbox)
+	if err != nil {
+		return Ref{}, err
+	}
+	all, err := u.service.selectAll(ctx, b.ID)
+	if err != nil {
+		return Ref{}, err
+	}
+
+	err = u.service.scan(ctx, all, summaryFields, func(m Message) error {
+		if found == (Ref{}) && m.ParseEnvelope().MessageID == files.messageID() {
+			found = m.Ref()
+		}
+		return nil
+	})
+	if err == nil && found == (Ref{}) {
+		err = ErrNoMessage
+	}
+	return found, err
+}
+
+// RemoveTemplateFiles deletes the message with a template's files, if there is one.
+func (u *User) RemoveTemplateFiles(ctx context.Context, files TemplateFiles) error {
+	if files == "" {
+		return nil
+	}
+
+	ref, err := u.FindTemplateFiles(ctx, files)
 	if err == nil {
 		_, err = u.Delete(ctx, ref.Selection())
 	}

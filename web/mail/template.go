@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
 	"trivet/web/internal/question"
@@ -18,8 +19,8 @@ import (
 const (
 	// snippetTemplate is the kind of snippet that holds a template.
 	snippetTemplate = "template"
-	// withFiles begins the HTML of a template whose files are in the folder Templates.
-	withFiles = "<!--with files-->"
+	// filesStart and filesEnd enclose the name of a template's files, at the start of its HTML.
+	filesStart, filesEnd = "<!--files ", "-->"
 	// cursorMark is where the editor's cursor stands in the posted HTML. Tidying removes it.
 	cursorMark = `<wbr id="cursor">`
 )
@@ -34,6 +35,17 @@ type mailTemplate struct {
 	message *draft // has the files, or is nil
 }
 
+// filesOf returns the name of a stored template's files, or "".
+func filesOf(s storage.Snippet) service.TemplateFiles {
+	rest, hasFiles := strings.CutPrefix(s.HTML, filesStart)
+	if !hasFiles {
+		return ""
+	}
+
+	name, _, _ := strings.Cut(rest, filesEnd)
+	return service.TemplateFiles(name)
+}
+
 // openTemplate reads a template, which the caller must close.
 func (m *backend) openTemplate(ctx context.Context, v *web.Visit, name string) (*mailTemplate, error) {
 	s, err := m.store.Snippet(ctx, v.Account.ID, snippetTemplate, name)
@@ -42,11 +54,11 @@ func (m *backend) openTemplate(ctx context.Context, v *web.Visit, name string) (
 	}
 
 	t := &mailTemplate{Name: name, Subject: s.Subject, HTML: template.HTML(richtext.Tidy(s.HTML))}
-	if !strings.HasPrefix(s.HTML, withFiles) {
+	if filesOf(s) == "" {
 		return t, nil
 	}
 
-	ref, err := m.user(v).FindTemplate(ctx, name)
+	ref, err := m.user(v).FindTemplateFiles(ctx, filesOf(s))
 	if err == nil {
 		t.message, err = openDraft(ctx, m.user(v), ref)
 	}
@@ -108,7 +120,7 @@ func (m *composer) saveTemplate(ctx context.Context, v *web.Visit, d *postedDraf
 	}
 	defer own.close()
 
-	text, response := d.Editable(), d.Source+d.InReplyTo+d.References != ""
+	text, response := d.Editable(), d.isResponse(v)
 	if response {
 		text, own.Subject = attributionIn(v).ReplaceAllString(text, "<blockquote></blockquote>"), ""
 		if own.Files, err = m.withoutOriginals(ctx, v, d, own.Files); err != nil {
@@ -124,33 +136,40 @@ func (m *composer) saveTemplate(ctx context.Context, v *web.Visit, d *postedDraf
 	return m.storeTemplate(ctx, v, s, &draft{From: own.From, Subject: s.Name, draftBody: draftBody{Files: own.Files}})
 }
 
-// storeTemplate stores a template's text, and its files as a message. If the files are refused, it puts the
-// former text back.
-func (m *composer) storeTemplate(ctx context.Context, v *web.Visit, s storage.Snippet, files *draft) error {
+// storeTemplate stores a template's files as a message, and then its text. The former template stays whole until
+// the new one is. A snippet without HTML removes the template.
+func (m *backend) storeTemplate(ctx context.Context, v *web.Visit, s storage.Snippet, files *draft) error {
+	u := m.user(v)
 	former, err := m.store.Snippet(ctx, s.Account, s.Kind, s.Name)
 	if err != nil {
 		return err
 	}
-	former.Account, former.Kind, former.Name = s.Account, s.Kind, s.Name
 
 	if len(files.Files) > 0 {
-		files.Text, s.HTML = richtext.Plain(s.HTML), withFiles+s.HTML
-	}
-	if err := m.store.SetSnippet(ctx, s); storage.KindOf(err) == storage.KindTooLarge {
-		return web.Refusal(storage.KindTooLarge, "mail.template-large")
-	} else if err != nil {
-		return err
-	}
-	if len(files.Files) == 0 {
-		return m.user(v).RemoveTemplate(ctx, s.Name)
+		files.Text = richtext.Plain(s.HTML)
+		name, err := u.SaveTemplateFiles(ctx, files.message())
+		if err != nil {
+			return err
+		}
+		s.HTML = filesStart + string(name) + filesEnd + s.HTML
 	}
 
-	message := files.message()
-	message.Date = m.now()
-	if err := m.user(v).SaveTemplate(ctx, s.Name, message); err != nil {
-		return cmp.Or(m.store.SetSnippet(ctx, former), err)
+	switch err := m.store.SetSnippet(ctx, s); {
+	case err == nil:
+		return u.RemoveTemplateFiles(ctx, filesOf(former))
+	case storage.KindOf(err) == storage.KindTooLarge:
+		return cmp.Or(u.RemoveTemplateFiles(ctx, filesOf(s)), web.Refusal(storage.KindTooLarge, "mail.template-large"))
+	default:
+		return err // the text may have been stored, so its files stay
 	}
-	return nil
+}
+
+// isResponse reports whether a draft answers or forwards a message. If that message has no Message-ID, only the
+// text of a draft that was opened again shows it.
+func (d *postedDraft) isResponse(v *web.Visit) bool {
+	forwardLine, _, _ := strings.Cut(v.T("mail.forwarded-head", "", "", "", ""), "\n")
+	return d.Source+d.InReplyTo+d.References != "" || strings.Contains(d.Text, forwardLine) ||
+		attributionIn(v).MatchString(d.Editable())
 }
 
 // attributionIn matches the line above a quotation in the visitor's language, even if the quotation is gone.
@@ -177,13 +196,18 @@ func (m *composer) withoutOriginals(ctx context.Context, v *web.Visit, d *posted
 
 	plan, theirs := planBody(original.Root), draftBody{}
 	inside, err := readWrapped(original, plan)
+	if err != nil {
+		return nil, err
+	}
 	theirs.addFiles(original, plan)
+	originals := inside.replace(theirs.Files)
+
 	return slices.DeleteFunc(files, func(f draftFile) bool {
 		isCopy := func(o draftFile) bool {
 			return o.Name == f.Name && isForward || o.Size == f.Size && (o.Name == f.Name || strings.HasPrefix(string(f.Name), "part-"))
 		}
-		return string(f.Name) == messageFileName(original)+".eml" || slices.ContainsFunc(inside.replace(slices.Clone(theirs.Files)), isCopy)
-	}), err
+		return string(f.Name) == messageFileName(original)+".eml" || slices.ContainsFunc(originals, isCopy)
+	}), nil
 }
 
 // readTemplates lists the templates, and reads the one that the parameter "template" names.
@@ -203,8 +227,5 @@ func (m *settingsPages) removeTemplate(r *http.Request, v *web.Visit) error {
 		return err
 	}
 
-	if err := m.store.SetSnippet(r.Context(), storage.Snippet{Account: v.Account.ID, Kind: snippetTemplate, Name: name}); err != nil {
-		return err
-	}
-	return m.user(v).RemoveTemplate(r.Context(), name)
+	return m.storeTemplate(r.Context(), v, storage.Snippet{Account: v.Account.ID, Kind: snippetTemplate, Name: name}, &draft{})
 }

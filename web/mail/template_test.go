@@ -3,6 +3,8 @@ package mail
 import (
 	"strings"
 	"testing"
+
+	"trivet/storage"
 )
 
 const gif = `<img src="data:image/gif;base64,R0lGODlh">`
@@ -71,4 +73,66 @@ func TestTemplateNamesItsLostFiles(t *testing.T) {
 	h.items("Templates", 1)
 	h.act(200, "trash", messageName(h.boxes["Templates"].ID, 1))
 	h.has(h.submit(200, "/mail/compose", "do", "template:T"), "Words", "no longer in the folder")
+}
+
+func TestTemplateOfReopenedDraftHasOnlyItsAuthorsWords(t *testing.T) {
+	for _, kind := range []string{"reply=", "forward="} {
+		h := newHouse(t)
+		withoutID := h.incoming("From: Kim <kim@far.example>\nSubject: Order\n\nMy IBAN is DE02.\n")
+		form := composeFields(h.page("/mail/compose?"+kind+withoutID), "save")
+		saved := h.pageAfter(with(form, "text", "Thank you."+form.Get("text")), nil)
+		h.write(with(composeFields(h.page("/mail/compose?draft="+h.value(saved, "draft")), "keep"), "template", "T"), nil)
+
+		page := h.page("/mail/settings/templates?template=T")
+		h.has(page, "Thank you.")
+		h.hasNot(page, "IBAN", "Kim", "Order")
+	}
+}
+
+func TestTemplatesLeaveAClientsMessagesAlone(t *testing.T) {
+	const clients = 101 // more than a search among the newest messages reads
+	h := newHouse(t)
+	h.submit(200, "/mail/settings/folders", "do", "create", "name", "Templates")
+	h.items("Templates", 0)
+	h.put("Templates", note1("T", "first", ""))
+	h.write(fields("do", "keep", "template", "T", "text", "Words"), map[string]string{"old.txt": "x"})
+	for range clients - 1 {
+		h.put("Templates", note1("T", "later", ""))
+	}
+	h.has(h.page("/mail/settings/templates?template=T"), "old.txt")
+
+	h.write(fields("do", "keep:T", "template", "T", "text", "Words"), map[string]string{"new.txt": "x"})
+	h.has(h.page("/mail/settings/templates?template=T"), "new.txt")
+	h.items("Templates", clients+1)
+
+	h.submit(200, "/mail/settings/templates", "remove", "T")
+	if first := h.items("Templates", clients)[0]; first.UID != 1 {
+		t.Errorf("the first message has the UID %d, want 1", first.UID)
+	}
+}
+
+func TestRefusedTemplateLeavesTheFormerWhole(t *testing.T) {
+	h := newHouse(t)
+	h.write(fields("do", "keep", "template", "T", "text", "Old words"), map[string]string{"old.txt": "x"})
+	replace := func(text string) string {
+		return h.pageAfter(fields("do", "keep:T", "template", "T", "text", text), map[string]string{"new.txt": "x"})
+	}
+
+	h.has(replace(strings.Repeat("New words ", 30_000)), "You can have 100 templates")
+	const messages = 4 // three drafts, and the former files
+	h.must(h.store.SetQuota(t.Context(), h.ann.Address, 0, messages))
+	h.has(replace("New words"), `id="objection"`)
+
+	h.has(h.page("/mail/settings/templates?template=T"), "Old words", "old.txt")
+	h.items("Templates", 1)
+}
+
+func TestTemplateOfTheLastReleaseIsInserted(t *testing.T) {
+	h := newHouse(t)
+	h.must(h.store.SetSnippet(t.Context(), storage.Snippet{Account: h.ann.ID, Kind: "template", Name: "T",
+		Subject: "Prices", HTML: "<div>Old words</div>"}))
+
+	page := h.submit(200, "/mail/compose", "do", "template:T")
+	h.has(page, "Old words", `value="Prices"`)
+	h.hasNot(page, "no longer in the folder")
 }
