@@ -111,7 +111,7 @@ func (u *User) Submit(ctx context.Context, s Submission) (int64, error) {
 	if s.Due.IsZero() {
 		s.Due = u.service.now()
 	}
-	defer u.announceWork(ctx, s.Source.Mailbox)
+	defer u.outboxChanged(ctx, s.Source.Mailbox)
 	return u.store.PutOutbox(ctx, storage.Outgoing{
 		Account: u.Account.ID, Mailbox: s.Draft.Mailbox, UID: s.Draft.UID, Due: s.Due,
 		SourceMailbox: s.Source.Mailbox, SourceUID: s.Source.UID, SourceFlag: string(s.Mark),
@@ -145,7 +145,7 @@ func (u *User) Recall(ctx context.Context, id int64) (storage.Outgoing, error) {
 	if i < 0 {
 		return storage.Outgoing{}, ErrAlreadySent
 	}
-	defer u.announceWork(ctx, entries[i].SourceMailbox)
+	defer u.outboxChanged(ctx, entries[i].SourceMailbox)
 	if err = u.store.RecallOutbox(ctx, u.Account.ID, id); isNotFound(err) {
 		err = ErrAlreadySent
 	}

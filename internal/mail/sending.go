@@ -90,6 +90,7 @@ func (s *Service) sendClaimed(ctx context.Context, o storage.Outgoing) error {
 	if err != nil {
 		return err // the claim expires, and the entry is tried again
 	}
+	defer d.author.outboxChanged(ctx, o.SourceMailbox)
 	return s.store.EndOutbox(ctx, o.ID, "")
 }
 

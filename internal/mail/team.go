@@ -143,9 +143,9 @@ func (u *User) colleaguesIn(ctx context.Context, mailbox int64) (colleagues []st
 	return slices.DeleteFunc(colleagues, func(a storage.Account) bool { return a.ID == u.Account.ID }), nil
 }
 
-// prefWork is a preference of a shared mailbox's owner. It gets a new value after each assignment, note and
+// TeamworkPreference belongs to a shared mailbox's owner. It gets a new value after each assignment, note and
 // scheduled reply. Those change no mailbox, so they would neither wake [User.Watch] nor change [User.WorkState].
-const prefWork = "mail.teamwork"
+const TeamworkPreference = "mail.teamwork"
 
 // announceWork tells colleagues' pages of work in a mailbox, if that is shared. After a failure, they show
 // the work with the next change.
@@ -157,7 +157,7 @@ func (u *User) announceWork(ctx context.Context, mailbox int64) {
 
 	grants, err := u.store.Grants(ctx, mailbox)
 	if err == nil && len(grants) > 0 {
-		err = u.store.SetPreference(ctx, b.AccountID, prefWork, rand.Text())
+		err = u.store.SetPreference(ctx, b.AccountID, TeamworkPreference, rand.Text())
 	}
 	if err != nil {
 		u.service.log.Debug("cannot announce work in a shared mailbox", "error", err)
@@ -180,7 +180,7 @@ func (u *User) WorkState(ctx context.Context, accounts []int64) (string, error) 
 		if err != nil {
 			return "", err
 		}
-		state = append(state, preferences[prefWork])
+		state = append(state, preferences[TeamworkPreference])
 	}
 	return fmt.Sprintln(state...), nil
 }

@@ -2,11 +2,10 @@ package mail
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"slices"
-	"strings"
 
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/compose"
@@ -72,51 +71,19 @@ func (d *dispatch) reportRefusal(ctx context.Context, problem string) error {
 
 // reportMissingDraft tells the author that the draft was gone when it was due.
 func (d *dispatch) reportMissingDraft(ctx context.Context) error {
-	t := notice.Texts(ctx, d.author.store, d.entry.Account)
-	moved, folder, err := d.findMovedDraft(ctx)
+	summaries, err := d.author.scheduledSummaries(ctx)
 	if err != nil {
 		return err
 	}
-	if moved == nil || d.entry.Claimed {
-		due := d.entry.Due.UTC().Format("2006-01-02 15:04 MST")
-		return d.notify(ctx, t(d.outcome()+".subject"), t(d.outcome()+".draft", due))
+
+	t := notice.Texts(ctx, d.author.store, d.entry.Account)
+	summary, known := summaries[summaryKey(d.entry)]
+	if known && !d.entry.Claimed {
+		return d.notify(ctx, t("unsent.subject"), t("unsent.named", summary.Subject, summary.To, summary.Due))
 	}
 
-	e := moved.ParseEnvelope()
-	var to []string
-	for _, a := range slices.Concat(e.To, e.Cc, e.Bcc) {
-		if a.Kind == message.Mailbox {
-			to = append(to, a.Addr())
-		}
-	}
-	due := moved.InternalDate.Format("2006-01-02 15:04 -07:00") // in the zone in which it was scheduled
-	return d.notify(ctx, t("unsent.subject"), t("unsent.moved", message.DecodeHeader(e.Subject), strings.Join(to, ", "), due, folder))
-}
-
-// findMovedDraft looks for the entry's draft among the newest messages of each mailbox. A scheduled draft has
-// the date at which it is due. The result is nil unless exactly one such draft is outside of its mailbox.
-func (d *dispatch) findMovedDraft(ctx context.Context) (found *Message, folder string, _ error) {
-	all, err := d.author.service.mailboxesOf(ctx, d.entry.Account)
-	if err != nil {
-		return nil, "", err
-	}
-
-	for _, b := range all {
-		messages, err := d.author.service.newest(ctx, b.ID)
-		if ignoreNotFound(err) != nil {
-			return nil, "", err
-		}
-		for _, m := range messages {
-			if b.ID == d.entry.Mailbox || !m.Has(storage.FlagDraft) || m.InternalDate.Unix() != d.entry.Due.Unix() {
-				continue
-			}
-			if found != nil {
-				return nil, "", nil
-			}
-			found, folder = &m, b.Name
-		}
-	}
-	return found, folder, nil
+	due := cmp.Or(summary.Due, d.entry.Due.UTC().Format("2006-01-02 15:04 MST"))
+	return d.notify(ctx, t(d.outcome()+".subject"), t(d.outcome()+".draft", due))
 }
 
 // outcome returns the prefix of a notice's texts. After an earlier claim, the message may have been sent.

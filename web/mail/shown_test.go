@@ -4,11 +4,11 @@ import (
 	"html"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	service "trivet/internal/mail"
 	"trivet/storage"
 )
 
@@ -32,18 +32,6 @@ func with(form url.Values, pairs ...string) url.Values {
 		form[name] = values
 	}
 	return form
-}
-
-// answerQuestion posts the form of a page that asks.
-func (h *house) answerQuestion(page string) string {
-	h.t.Helper()
-	action := submatch(`action="([^"]*)" class="stack" data-question`, page)
-	_, page, _ = strings.Cut(page, "data-question")
-	var pairs []string
-	for _, m := range regexp.MustCompile(`type="hidden" name="(\w+)" value="([^"]*)"`).FindAllStringSubmatch(page, -1) {
-		pairs = append(pairs, m[1], html.UnescapeString(m[2]))
-	}
-	return h.submit(200, action, pairs...)
 }
 
 func (h *house) state() string { return submatch(`data-state="(\d+)"`, h.page("/mail")) }
@@ -158,15 +146,32 @@ func TestUndoSchedulesAgain(t *testing.T) {
 	h.wantSent(1)
 }
 
-func TestNoticeNamesTheDraftThatAClientHasMoved(t *testing.T) {
+func TestNoticeNamesTheDraftThatAClientHasRemoved(t *testing.T) {
 	h := newHouse(t)
-	h.submit(200, "/mail/compose", "do", "later:later", "to", "kim@far.example", "subject", "Offer")
-	_, err := h.store.Move(t.Context(), h.boxes["Drafts"].ID, []storage.Range{{First: 1, Last: 1}}, h.boxes["Archive"].ID)
+	cookies := h.client.Transport.(withCookie)
+	cookies.cookie += "; trivet-zone=Asia/Tokyo"
+	h.client.Transport = cookies
+
+	schedule := func(subject string) {
+		h.submit(200, "/mail/compose", "do", "later:tomorrow", "to", "kim@far.example", "cc", "bob@example.org", "subject", subject)
+	}
+	drafts := h.boxes["Drafts"].ID
+	schedule("Withdrawn")
+	h.act(200, "trash", messageName(drafts, 1))
+	schedule("Offer")
+	_, err := h.room.mail.For(h.ann).Delete(t.Context(), service.Ref{Mailbox: drafts, UID: 2}.Selection())
 	h.must(err)
 	h.has(h.page("/mail/scheduled"), "will not be sent")
 
-	h.later(5 * time.Hour)
-	h.has(h.page(h.box("INBOX")+"/1"), "&#34;Offer&#34; to", "kim@far.example", "folder &#34;Archive&#34;")
+	h.later(48 * time.Hour)
+	notice := h.page(h.box("INBOX") + "/1")
+	h.has(notice, "&#34;Offer&#34; to", "kim@far.example", "bob@example.org", "08:00 +09:00")
+	h.hasNot(notice, "Withdrawn")
+
+	preferences, err := h.store.Preferences(t.Context(), h.ann.ID)
+	if left := preferences[service.ScheduledPreference]; err != nil || left != "" {
+		t.Errorf("the summaries after the notice: got %q and %v, want none", left, err)
+	}
 }
 
 func TestScheduledReplyShowsInItsConversation(t *testing.T) {
@@ -186,6 +191,13 @@ func TestScheduledReplyShowsInItsConversation(t *testing.T) {
 	for _, page := range []string{h.page(conversation), h.page("/mail/compose?reply=" + name)} {
 		h.has(page, "Reply scheduled", ">bob@example.org</bdi>", "08:00 UTC")
 		h.hasNot(page, "Ten percent off")
+	}
+
+	before = h.state()
+	bob.submit(200, submatch(`action="(/mail/scheduled/[^"]*)"`, bob.page("/mail/scheduled")))
+	h.hasNot(h.page(conversation), "Reply scheduled")
+	if h.state() == before {
+		t.Error("a colleague's open page does not learn that the reply is cancelled")
 	}
 }
 

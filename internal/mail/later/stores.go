@@ -58,7 +58,13 @@ func (d draft) describe(ctx context.Context, s *storage.Store, m *Message) error
 }
 
 func (d draft) cancel(ctx context.Context, s *storage.Store) error {
-	return s.RecallOutbox(ctx, d.Account, d.ID)
+	author, err := s.Account(ctx, d.Account)
+	if err != nil {
+		return err
+	}
+
+	_, err = service.New(service.Config{Store: s}).For(author).Recall(ctx, d.ID)
+	return err
 }
 
 // stop tells the author in a notice.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"trivet/internal/feature"
+	"trivet/internal/mail"
 	"trivet/rule"
 	"trivet/storage"
 )
@@ -102,9 +103,13 @@ func restoreRule(ctx context.Context, m feature.Missing) (string, error) {
 // PrefQuotaNotice is set while a user has been told that the mailbox is nearly full.
 const PrefQuotaNotice = "mail.quota-notice"
 
+// statePreferences are no choices of the user, so a restore neither names nor restores them.
+var statePreferences = []string{"mail.returned", "mail.dismissed", prefSuspended, PrefQuotaNotice,
+	mail.TeamworkPreference, mail.ScheduledPreference}
+
 func listPreferences(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
 	all, err := s.Preferences(ctx, a.ID)
-	for _, state := range []string{"mail.returned", prefSuspended, PrefQuotaNotice} { // these are no choices
+	for _, state := range statePreferences {
 		delete(all, state)
 	}
 
