@@ -2,6 +2,7 @@ package mail
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	service "trivet/internal/mail"
@@ -48,7 +49,7 @@ func (m *backend) pollChallenged(ctx context.Context, v *web.Visit, changed <-ch
 		case <-changed:
 		case <-tick.C:
 			waiting, err := m.challenged.WaitingIDs(ctx, v.Account.ID)
-			if err != nil || len(waiting)+len(known) == 0 {
+			if err != nil || slices.Equal(waiting, known) {
 				continue
 			}
 			known = waiting

@@ -10,10 +10,10 @@ const vacationPath = "/mail/settings/vacation"
 func TestSwitchedOffReplyKeepsItsText(t *testing.T) {
 	h := newHouse(t)
 	h.submit(200, vacationPath, "do", "on", "subject", "Away", "text", "Back soon", "days", "3")
-	h.has(h.submit(200, vacationPath, "do", "off"), `value="Away"`, "Back soon", `value="3"`, "Switch on")
+	h.has(h.submit(200, vacationPath, "do", "off"), `value="Away"`, "Back soon", `value="3"`, "Switch on", ">Off<")
 	h.hasNot(h.page("/mail"), "automatic reply is on")
 
-	h.submit(200, vacationPath, "do", "on", "text", "Back soon", "days", "3")
+	h.hasNot(h.submit(200, vacationPath, "do", "on", "text", "Back soon", "days", "3"), ">Off<")
 	h.has(h.page("/mail"), "automatic reply is on")
 	h.has(h.submit(200, vacationPath, "do", "off", "text", "Edited", "days", "3"), "Edited", "Switch on")
 }
