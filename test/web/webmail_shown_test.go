@@ -80,6 +80,37 @@ func TestBrowserShowsTeamworkAtOnce(t *testing.T) {
 
 	d.holds(`$(".note")?.innerText.includes("Called her") && $("[value=release]") && $("#note").value === "Half a"`)
 	other.Accessible(browser.Checker(t), "mail-team")
+
+	other.tap(`.note button`)
+	other.holds(`$("dialog[open] [data-question]")`)
+	other.Shots("mail-note-question")
+	other.tap("dialog .danger")
+	d.holds(`!$(".note") && $("#note").value === "Half a"`)
+}
+
+func TestBrowserAsksBeforeAnOlderTabSends(t *testing.T) {
+	t.Parallel()
+	d := newMailDayOf(t, 1)
+	d.TypeAhead("jrPrice is 100")
+	d.writes("Price is 100")
+	d.holds(`$("#write").draft.value && $("#write output").textContent === "Saved"`)
+
+	other := mailDay{d.NewTab(), d.node}
+	other.Open("/mail")
+	other.Do("open the draft", chromedp.Evaluate[chromedp.Void](`[...document.links].find((a) => a.innerText.includes("Drafts")).click()`))
+	other.Text("Re: Task 01")
+	other.tap(".mail > a")
+	other.writes("Price is 100")
+	other.holds(`window.first = $("#write").draft.value`)
+	other.tap(".paper")
+	other.TypeAhead("Correction: 200. ")
+	other.holds(`$("#write").draft.value !== window.first`)
+
+	d.tap(`#write [value=send]`)
+	d.Text("changed in another window")
+	d.Accessible(browser.Checker(t), "mail-changed-elsewhere")
+	d.tap(`#objection a`)
+	d.holds(`$(".paper")?.innerText.includes("Correction: 200")`)
 }
 
 func TestBrowserAsksWhetherAMessageWasSent(t *testing.T) {
