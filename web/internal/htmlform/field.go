@@ -102,16 +102,11 @@ func (f *Field) in(posted url.Values) []string {
 	return values[min(f.index, len(values)):min(f.index+1, len(values))]
 }
 
-// post replaces the field's share of the posted values by its own.
+// post replaces the posted values of the field's name by its own.
 func (f *Field) post(posted url.Values) {
-	values, _ := f.read()
-	switch {
-	case len(values) == 0:
+	posted[f.Name], _ = f.read()
+	if len(posted[f.Name]) == 0 {
 		posted.Del(f.Name)
-	case f.controls[0].checkable():
-		posted[f.Name] = values
-	case f.index < len(posted[f.Name]):
-		posted[f.Name][f.index] = values[0]
 	}
 }
 

@@ -88,6 +88,20 @@ func TestMergeOfDifferentFields(t *testing.T) {
 	}
 }
 
+func TestRowsAreNotMerged(t *testing.T) {
+	rows := func(second string) *Form {
+		return Parse([]byte(`<form method="post" data-edits><input name="host" value="a"><input name="port" value="25">
+			<input name="host" value="` + second + `"><input name="port" value="25"></form>`)).Forms[0]
+	}
+	seen, replaced := rows("b").Stamp("/"), rows("c")
+	posted := url.Values{"host": {"a", "b"}, "port": {"25", "587"}}
+
+	replaced.Merge(seen, posted)
+	if conflicts := len(replaced.Conflicts(seen, posted)); posted["host"][1] != "b" || conflicts != 1 {
+		t.Errorf("got %v and %d conflicts, want the port to stay that of b, and 1", posted, conflicts)
+	}
+}
+
 func TestMarkQuotedField(t *testing.T) {
 	p, posted := Parse([]byte(page)), unchanged()
 	posted.Set("name", "Ann@x.example")

@@ -118,7 +118,8 @@ func (f *Form) Conflicts(seen Stamp, posted url.Values) (changed []*Field) {
 
 // Merge gives each posted field that the user has not edited its current value, so that saving keeps
 // somebody else's change. It leaves all as it is where the user must look first: if they have edited nothing
-// or entered a secret, or if fields have come or gone, which may have moved the others.
+// or entered a secret, or if fields have come or gone, which may have moved the others. Nor does it merge fields
+// that share a name: the second row may be another one now, and would get the edit that was meant for its predecessor.
 func (f *Form) Merge(seen Stamp, posted url.Values) {
 	edited := func(field *Field) bool { return !field.private() && !seen.has(field, field.in(posted)) }
 	hasSecret := func(field *Field) bool { return field.private() && strings.Join(field.in(posted), "") != "" }
@@ -127,10 +128,14 @@ func (f *Form) Merge(seen Stamp, posted url.Values) {
 	}
 
 	for _, field := range f.Conflicts(seen, posted) {
-		if !edited(field) {
+		if !edited(field) && !f.repeats(field.Name) {
 			field.post(posted)
 		}
 	}
+}
+
+func (f *Form) repeats(name string) bool {
+	return slices.ContainsFunc(f.fields, func(field *Field) bool { return field.Name == name && field.index > 0 })
 }
 
 // KeepEdits restores the fields that the user has changed since the stamp.
