@@ -18,10 +18,13 @@ var (
 	// shellWord matches the beginning of a command or a flag.
 	shellWord = regexp.MustCompile(`(?:^|['“„«\x{2066}]\p{Zs}?|: )+trivet [a-z]|(?:^|[\s('\x{2066}])--[a-z]`)
 	// quotedValue matches a user's own text, which may look like a flag.
-	quotedValue = regexp.MustCompile(`"[^"]*"`)
+	quotedValue = regexp.MustCompile(`"(?:\\.|[^"\\])*"`)
 	clauseStart = regexp.MustCompile(`\p{Zs}?[;؛] |\. |\n`)
 	// shellTail matches the words that lead from a statement to a command, as in "wait, or use".
-	shellTail = regexp.MustCompile(`(?:, (?:or|and|see|as after)\b.*|: (?:give|run|see))\s*$`)
+	shellTail = regexp.MustCompile(`(?:, (?:or|and|see|as after)\b[^:]*|: (?:give|run|see))\s*$`)
+	// looseEnd matches what says nothing, or something else, once its command is gone: "if it is damaged" from
+	// "if it is damaged, see 'trivet …'", or ", but was not started" from ", but was not started with 'trivet …'".
+	looseEnd = regexp.MustCompile(`^if [^,]*$|,(?: but [^,]*| for example)?$`)
 	// flagLabel matches the flag in "--email: invalid address".
 	flagLabel = regexp.MustCompile(`^--[a-z-]+: `)
 
@@ -72,10 +75,10 @@ func plainClause(clause, masked string) string {
 		return clause
 	}
 	if step, found := strings.CutSuffix(strings.TrimRight(clause[:at[0]], " "), " with"); found {
-		return step
+		return looseEnd.ReplaceAllString(step, "")
 	}
 	if tail := shellTail.FindStringIndex(masked[:at[0]]); tail != nil {
-		return clause[:tail[0]]
+		return looseEnd.ReplaceAllString(clause[:tail[0]], "")
 	}
 	return ""
 }

@@ -37,6 +37,10 @@ func TestErrorsAreWordedForPages(t *testing.T) {
 		{fail("no account was changed", storage.KindInvalid, "line 2 is empty"), "No account was changed: line 2 is empty"},
 		{fmt.Errorf("ann is locked, but: %w", fail("share", storage.KindInvalid, "it is full; see --help")), "ann is locked, but: it is full"},
 		{errors.New(`--email: invalid address "a; --b"`), `Invalid address "a; --b"`},
+		{errors.New(`no folder "a \" --b" exists`), `No folder "a \" --b" exists`},
+		{errors.New("this node is encrypted, and the backup would not be: give --plain"), "This node is encrypted, and the backup would not be"},
+		{errors.New("a backup cannot be read; if it is damaged, see 'trivet backup remove'"), "A backup cannot be read"},
+		{errors.New("that node is a member, but was not started with 'trivet start'"), "That node is a member"},
 		{errors.New("--as needs --database"), "That did not work."},
 		{errors.New("line 2: an alias; first run 'trivet alias remove a'\nline 3: empty"), "line 2: an alias\nline 3: empty"},
 	} {
