@@ -122,7 +122,7 @@ func (a *author) listed(n int) []later.Message {
 
 var cancelWays = map[string]func(a *author, id string) (canceled bool){
 	"webmail": func(a *author, id string) bool {
-		page := a.page(a.browser.client.PostForm(a.browser.url+"/mail/scheduled/"+id+"/cancel", url.Values{}))
+		page := a.page(a.browser.client.PostForm(a.browser.url+"/mail/scheduled/"+id+"/cancel", url.Values{"sure": {"1"}}))
 		return strings.Contains(page, "The message will not be sent.")
 	},
 	"JMAP": func(a *author, id string) bool {

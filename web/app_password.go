@@ -72,7 +72,7 @@ func (s *Shell) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit)
 
 func (s *Shell) removeAppPassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	name := r.PostFormValue("name")
-	if sure, err := s.Confirm(w, r, v, v.T("app.remove-sure", name), "/account"); !sure {
+	if err := Ask(r, Question{Text: v.T("app.remove-sure", name), Back: "/account"}); err != nil {
 		return err
 	}
 	if err := s.store.RemoveAppPassword(r.Context(), v.Account.Address, name); err != nil {

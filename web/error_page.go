@@ -57,6 +57,11 @@ func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error
 		v = &Visit{Language: languageOf(""), Zone: time.Local}
 	}
 
+	if question, asks := errors.AsType[*Question](err); asks {
+		if err = s.showQuestion(w, r, v, question); err == nil {
+			return
+		}
+	}
 	if question, asks := errors.AsType[*opening.Question](err); asks {
 		if err = s.askToOpen(w, r, v, question); err == nil {
 			return

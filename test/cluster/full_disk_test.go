@@ -40,7 +40,7 @@ func emptyTrash(t *testing.T, n *harness.Node, account string) {
 	query := "SELECT id FROM mailbox WHERE name = 'Trash' AND account = '" + account + "@" + domain + "'"
 	_, trash, _ := strings.Cut(string(n.Plain("sql", "-d", "mail", "--csv", "-c", query)), "\n")
 
-	n.Caller(t).Enter(account, password).Showing(http.StatusOK, "Trash", "/mail/act", "do", "empty", "to", strings.TrimSpace(trash))
+	n.Caller(t).Enter(account, password).Showing(http.StatusOK, "Trash", "/mail/act", "do", "empty", "sure", "1", "to", strings.TrimSpace(trash))
 	if left := n.MailboxSize(account, "Trash"); left > 0 {
 		t.Errorf("%d messages are left in Trash", left)
 	}

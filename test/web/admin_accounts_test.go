@@ -1,7 +1,6 @@
 package web
 
 import (
-	"strings"
 	"testing"
 
 	"trivet/test/internal/browser"
@@ -34,10 +33,8 @@ func TestBrowserSharedMailboxIsAddedAndRemoved(t *testing.T) {
 	b.Gone("laptop")
 
 	b.Open("/admin/accounts/" + info + "?open=remove")
+	b.Send("account-remove", "sales@"+domain+" is removed too")
 	b.Shots("removal")
-	b.Agree(true)
-	b.Send("account-remove", "Removed: "+info)
-	if asked := b.Asked(); len(asked) != 1 || !strings.Contains(asked[0], "sales@"+domain+" is removed too") {
-		t.Errorf("got the questions %q, want one that names the alias", asked)
-	}
+	b.Do("agree", browser.Click("dialog button.danger"))
+	b.Text("Removed: " + info)
 }

@@ -144,7 +144,7 @@ func TestBrowserCluster(t *testing.T) {
 		t.Errorf("%s leads, %v", s.Leader, err)
 	}
 	b.Open("/admin/cluster")
-	b.Do("nobody asks in a test", chromedp.Evaluate[chromedp.Void]("window.confirm = () => true"), browser.Click(`button.danger[value="`+name+`"]`))
+	b.Do("remove", browser.Click(`button.danger[value="`+name+`"]`), browser.Click("dialog button.danger"))
 	b.Text("Removed: " + name)
 	b.Open("/admin/cluster")
 	b.Gone(name)
@@ -226,6 +226,6 @@ func TestBrowserBackupsAndCertificate(t *testing.T) {
 	if out, _ := harness.Tool(t, "", "openssl", "s_client", "-connect", n.At("https"), "-servername", "mail."+domain); strings.Contains(out, "CN = own.test.example") {
 		t.Error("it is shown for names that it does not have")
 	}
-	b.Do("nobody asks in a test", chromedp.Evaluate[chromedp.Void]("window.confirm = () => true"), browser.Click(browser.Form("certificate-remove")+" button"))
+	b.Do("remove", browser.Click(browser.Form("certificate-remove")+" button"), browser.Click("dialog button.danger"))
 	b.Text("Removed: own.test.example")
 }

@@ -68,7 +68,7 @@ func TestSieveScriptsInAdministration(t *testing.T) {
 	n.BackUp(backup)
 	v.Showing(200, "Activate", scriptsPage, "activate", "")
 	for _, name := range []string{"lost", "replaced"} {
-		v.Showing(200, "New script", scriptsPage, "remove", name)
+		v.Showing(200, "New script", scriptsPage, "remove", name, "sure", "1")
 	}
 	addScript(v, "replaced", `require "include"; redirect "thief@far.example"; include "missing";`)
 	restore := "restore " + backup + " --missing --account " + ann

@@ -114,6 +114,26 @@ func TestBrowserQuickActions(t *testing.T) {
 	d.tasksIn("Trash", "02")
 }
 
+func TestBrowserDeletingForGoodAsksFirst(t *testing.T) {
+	t.Parallel()
+	d := newMailDayOf(t, 3)
+	d.Open("/mail")
+	d.holds(`$(".live")`)
+	d.TypeAhead("j##")
+	d.tasksIn("Trash", "01 02")
+	d.Follow("Trash")
+	d.lists(2)
+
+	d.TypeAhead("j#")
+	d.holds(`$("dialog[open] [data-question]")`)
+	d.Shots("delete-question")
+	d.tasksIn("Trash", "01 02")
+
+	d.Do("agree", browser.Click("dialog button.danger"))
+	d.tasksIn("Trash", "02")
+	d.lists(1)
+}
+
 // If the form for a reply cannot be loaded, the rest of the sentence does not act as shortcuts.
 func TestBrowserReplyFailsWhileTyping(t *testing.T) {
 	t.Parallel()

@@ -10,7 +10,7 @@ import (
 
 // entryActions are the forms that change the view of an account.
 var entryActions = map[string]action{
-	"entry-remove": {op: "account.entry.remove", subject: by("address"), scoped: true, input: removedEntry, sure: "entry.sure"},
+	"entry-remove": {op: "account.entry.remove", subject: by("address"), scoped: true, input: removedEntry, sure: "admin.sure", asksOf: "name"},
 	"access-add": {op: "account.access.add", subject: by("address"), scoped: true, input: func(c *call, f form) (any, error) {
 		in := object{"address": f.text("address"), "colleague": f.text("colleague"), "level": f.text("level")}
 		return in, c.mayName(f.text("colleague"))

@@ -200,12 +200,8 @@ type oauthDevice struct {
 
 type accountPage struct {
 	storage.Account
-	Closed  bool // the visitor may not change the account, so its credentials are not listed
-	View    accountView
-	Removal struct {
-		Plan    string // the ID of the aliasPlan
-		Effects []string
-	}
+	Closed    bool // the visitor may not change the account, so its credentials are not listed
+	View      accountView
 	Passwords []storage.AppPassword
 	Factors   factors
 	Sending   sending
@@ -256,12 +252,6 @@ func loadAccount(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-
-	plan, _, err := c.aliasPlan(account.Address)
-	if err != nil {
-		return nil, err
-	}
-	p.Removal.Plan, p.Removal.Effects = plan.ID, c.describe(plan)
 
 	about := object{"name": account.Address}
 	if err := c.askAll([]question{{"password.list", about, &p.Passwords}, {"factor.list", about, &p.Factors}, {"token.list", object{"address": account.Address}, &p.Tokens},

@@ -7,6 +7,7 @@ import (
 	"trivet/auth"
 	"trivet/internal/auth/weak"
 	"trivet/storage"
+	"trivet/web"
 )
 
 // action describes a form: the operation that it runs, and how its fields become the operation's
@@ -30,8 +31,8 @@ type action struct {
 	asksOf string
 	// deletes tells whether a form needs the question, if not all do.
 	deletes func(f form) bool
-	// effects returns further sentences for the question.
-	effects func(c *call, f form) ([]string, error)
+	// effects returns further sentences for the question about a subject.
+	effects func(c *call, f form, subject string) ([]string, error)
 	// restorable adds to the question that the removal can be undone.
 	restorable bool
 	show       bool   // show the operation's result
@@ -54,10 +55,10 @@ func allActions() map[string]action {
 	return all
 }
 
-// question returns what to ask before the action, or "".
-func (act action) question(c *call, f form) (string, error) {
-	if act.sure == "" || f.on("sure") || act.deletes != nil && !act.deletes(f) {
-		return "", nil
+// confirm returns the question to ask before the action, unless there is none or it is answered.
+func (act action) confirm(c *call, f form) error {
+	if act.sure == "" || web.IsAnswer(c.req) || act.deletes != nil && !act.deletes(f) {
+		return nil
 	}
 
 	var args []any
@@ -69,16 +70,16 @@ func (act action) question(c *call, f form) (string, error) {
 
 	sentences := []string{c.T(act.sure, args...)}
 	if act.effects != nil {
-		effects, err := act.effects(c, f)
+		effects, err := act.effects(c, f, act.subject(f))
 		if err != nil {
-			return "", err
+			return err
 		}
 		sentences = append(sentences, effects...)
 	}
 	if act.restorable {
 		sentences = append(sentences, c.T("removed.undo"))
 	}
-	return strings.Join(sentences, " "), nil
+	return web.Ask(c.req, web.Question{Text: strings.Join(sentences, " "), Back: c.req.URL.EscapedPath()})
 }
 
 // filled and empty return conditions on a form's field.

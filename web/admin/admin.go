@@ -301,18 +301,14 @@ func (a *Admin) do(w http.ResponseWriter, c *call, section *section) error {
 		return &storage.Error{Op: "administer", Kind: storage.KindInvalid, Hint: "go back and try again"}
 	}
 
-	question, err := "", c.permits(act, f)
+	err := c.permits(act, f)
 	if err == nil {
-		question, err = act.question(c, f)
-	}
-	if question != "" {
-		_, err := a.shell.Confirm(w, r, c.Visit, question, r.URL.EscapedPath())
-		return err
+		err = act.confirm(c, f)
 	}
 	if err == nil {
 		err = c.run(act, f)
 	}
-	if errors.As(err, new(*opening.Question)) {
+	if errors.As(err, new(*web.Question)) || errors.As(err, new(*opening.Question)) {
 		return err
 	}
 	if err != nil {

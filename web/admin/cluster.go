@@ -32,7 +32,7 @@ var clusterActions = map[string]action{
 		op:      "cluster.remove",
 		subject: by("node"),
 		input:   named("node"),
-		sure:    "admin.sure-node",
+		sure:    "admin.sure-node", asksOf: "host",
 	},
 	"node-transfer": {op: "cluster.transfer", subject: by("node"), input: named("node")},
 }

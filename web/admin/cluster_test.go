@@ -16,7 +16,7 @@ func TestClusterPageSaysWhatIsLeftToDo(t *testing.T) {
 	b.answers["cluster.dns"] = `{"unchecked":4}`
 	b.answers["cluster.invite"] = `{"command":"join","listener":{"name":"cluster","address":":7000","overridden":true}}`
 	_, page := b.post("/admin/cluster", "do", "invite")
-	for _, want := range []string{"n2 cannot connect to n1", "Stop using b.example",
+	for _, want := range []string{"n2 cannot connect to n1", `name="name" value="b.example"`,
 		"stays https://b.example", "not checked here: 4", "add cluster=:7000 there"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q", want)

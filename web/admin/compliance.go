@@ -22,7 +22,7 @@ var complianceActions = map[string]action{
 	"archive-release": {op: "archive.release", subject: by("name"), input: named("name"),
 		sure: "archive.sure-release"},
 	"account-erase": {op: "account.erase", subject: by("account"), sure: "erasure.sure",
-		input: texts("account", "reference"), gone: "/admin/compliance"},
+		effects: fateOfAliases, input: texts("account", "reference", "aliases"), gone: "/admin/compliance"},
 	"erasure-scrub": {op: "erasure.scrub", input: texts(), sure: "erasure.sure-scrub"},
 }
 

@@ -12,7 +12,6 @@ import (
 	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
-	"trivet/web/internal/question"
 )
 
 // action is a request to change the selected messages.
@@ -244,7 +243,7 @@ func (a *action) empty(ctx context.Context) (err error) {
 }
 
 func (a *action) ask(key string) error {
-	return question.Ask(a.request, question.Question{Text: a.visit.T(key), Button: "mail.do-delete", Back: backPath(a.request)})
+	return web.Ask(a.request, web.Question{Text: a.visit.T(key), Button: "mail.do-delete", Back: backPath(a.request)})
 }
 
 // undo reverses the moves that [actionResult.addUndo] recorded.

@@ -15,7 +15,6 @@ import (
 	"trivet/storage"
 	"trivet/storage/message"
 	"trivet/web"
-	"trivet/web/internal/question"
 	"trivet/web/mail/query"
 )
 
@@ -135,8 +134,8 @@ func (m *Room) changeContacts(w http.ResponseWriter, r *http.Request, v *web.Vis
 	case do == "save":
 		err = m.saveContacts(r, v, []person{typed}, false)
 	case do == "remove":
-		q := question.Question{Text: typed.Shown() + ": " + v.T("mail.delete-confirm"), Button: "mail.remove", Back: r.URL.Path}
-		if err := question.Ask(r, q); err != nil {
+		q := web.Question{Text: typed.Shown() + ": " + v.T("mail.delete-confirm"), Button: "mail.remove", Back: r.URL.Path}
+		if err := web.Ask(r, q); err != nil {
 			return err
 		}
 		done, err = "removed", m.saveContacts(r, v, []person{typed}, true)

@@ -22,7 +22,7 @@ func TestContacts(t *testing.T) {
 	h.has(h.page("/mail/contacts"), "Jörg", "J@x.example", "2 messages", "carol@x.example", "1 message<")
 	set := func(do, name, address string) (int, string) {
 		t.Helper()
-		r, body := h.post("/mail/contacts", url.Values{"do": {do}, "name": {name}, "address": {address}})
+		r, body := h.post("/mail/contacts", url.Values{"do": {do}, "name": {name}, "address": {address}, "sure": {"1"}})
 		return r.StatusCode, body
 	}
 	if status, body := set("save", "Carol Danvers", "carol@x.example"); status != http.StatusOK || !strings.Contains(body, "Saved.") || !strings.Contains(body, "Carol Danvers") {
@@ -183,7 +183,7 @@ func TestTwoWindows(t *testing.T) {
 		t.Errorf("%d drafts, and the file is there %d times", h.count("Drafts"), strings.Count(body, "Remove plan.txt"))
 	}
 
-	h.submit(200, "/mail/act", "do", "delete", "every", idText(h.boxes["Drafts"].ID))
+	h.submit(200, "/mail/act", "do", "delete", "sure", "1", "every", idText(h.boxes["Drafts"].ID))
 	body = h.submit(422, "/mail/compose", "do", "send", "to", "bob@example.org", "text", "late",
 		"draft", form.Get("draft"), "letter", form.Get("letter")) // not without its file
 	h.has(body, "in another window", "late")

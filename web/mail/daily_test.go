@@ -110,7 +110,7 @@ func TestLabelsAreKeywords(t *testing.T) {
 	h.has(h.act(200, "label", name, "label", "Büro 2"), "Büro 2</bdi>", "1 labelled")
 	h.has(h.items("INBOX", 1)[0].Keywords, "B&APw-ro_2")
 	h.has(h.page("/mail/search?q="+url.QueryEscape(`label:"büro 2"`)), "bill</span>")
-	h.hasNot(h.submit(200, "/mail/settings/labels", "remove", "B&APw-ro_2"), "Büro")
+	h.hasNot(h.submit(200, "/mail/settings/labels", "remove", "B&APw-ro_2", "sure", "1"), "Büro")
 	h.hasNot(h.items("INBOX", 1)[0].Keywords, "ro_2")
 }
 
@@ -183,7 +183,7 @@ func TestTemplatesAndLogo(t *testing.T) {
 			"html", `<img src="`+picture+`">`)
 	}
 	h.has(h.later(UndoTime), `"Ann Roth" <ann@`, `"The Shop" <sales@`, "multipart/related", `"cid:`)
-	h.hasNot(h.submit(200, "/mail/settings/templates", "remove", "Offer"), "Offer")
+	h.hasNot(h.submit(200, "/mail/settings/templates", "remove", "Offer", "sure", "1"), "Offer")
 }
 
 func TestReadReceipts(t *testing.T) {

@@ -184,7 +184,7 @@ func TestUnsubscribe(t *testing.T) {
 		} else {
 			h.has(page, c.want)
 		}
-		r, body := h.post("/mail/unsubscribe", url.Values{"sel": {sel}, "back": {h.box("INBOX")}})
+		r, body := h.post("/mail/unsubscribe", url.Values{"sel": {sel}, "back": {h.box("INBOX")}, "sure": {"1"}})
 		if name == "one click" {
 			h.has(body, "You are unsubscribed")
 		} else if r.StatusCode != 404 {

@@ -9,7 +9,6 @@ import (
 	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
-	"trivet/web/internal/question"
 	"trivet/web/mail/label"
 	"trivet/web/mail/query"
 )
@@ -84,7 +83,7 @@ func (m *settingsPages) changeLabels(r *http.Request, v *web.Visit) error {
 	}
 
 	text := label.Label(removed).Name() + ": " + v.T("mail.label-confirm")
-	if err := question.Ask(r, question.Question{Text: text, Button: "mail.remove", Back: r.URL.Path}); err != nil {
+	if err := web.Ask(r, web.Question{Text: text, Button: "mail.remove", Back: r.URL.Path}); err != nil {
 		return err
 	}
 	if err := m.user(v).RemoveKeyword(ctx, removed); err != nil {

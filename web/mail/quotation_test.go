@@ -94,7 +94,7 @@ func (h *house) reopenDraft() string {
 }
 
 func (h *house) actOn(name, action string) {
-	h.post("/mail/act", url.Values{"do": {action}, "sel": {name}})
+	h.post("/mail/act", url.Values{"do": {action}, "sel": {name}, "sure": {"1"}})
 }
 
 func TestOriginalStaysIntact(t *testing.T) {

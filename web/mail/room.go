@@ -3,7 +3,6 @@ package mail
 import (
 	"cmp"
 	"embed"
-	"errors"
 	"html/template"
 	"log/slog"
 	"net/http"
@@ -20,7 +19,6 @@ import (
 	"trivet/internal/mail/pdfchild"
 	"trivet/storage"
 	"trivet/web"
-	"trivet/web/internal/question"
 	"trivet/web/mail/sanitize"
 )
 
@@ -89,7 +87,6 @@ type backend struct {
 	log        *slog.Logger
 	now        func() time.Time
 	page       *template.Template
-	questions  question.Page
 }
 
 // user returns the mail service as the visitor sees it.
@@ -146,7 +143,6 @@ func New(cfg Config) (*Room, error) {
 		return nil, err
 	}
 	m.page = m.shell.LazyPage(templates, "templates/*.html")
-	m.questions = question.NewPage(m.shell)
 	m.mountPages()
 	m.mountTransfers()
 	m.shell.Mount("GET "+imageproxy.Path+"{token}", web.Access{}, m.reader.serveImage)
@@ -220,7 +216,7 @@ func (m *Room) mountTransfers() {
 	m.mount("GET /mail/export/{mailbox}", 0, ExportTime, m.settings.export)
 }
 
-// mount mounts a route for users, and translates its errors and asks its questions. A limit of 0 is the shell's default.
+// mount mounts a route for users, and translates its errors. A limit of 0 is the shell's default.
 func (m *Room) mount(pattern string, maxBody int64, timeout time.Duration, h web.Handler) {
 	if strings.HasPrefix(pattern, "GET ") {
 		timeout = max(timeout, memory.RequestTime)
@@ -228,11 +224,7 @@ func (m *Room) mount(pattern string, maxBody int64, timeout time.Duration, h web
 	edits := pattern == changeSettings
 	m.shell.Mount(pattern, web.Access{Role: web.User, Body: maxBody, Time: timeout, Edits: edits},
 		func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-			err := m.withinBudget(w, r, v, cmp.Or(maxBody, web.DefaultBody), h)
-			if q, asks := errors.AsType[*question.Question](err); asks {
-				return m.questions.Show(w, r, v, q)
-			}
-			return translate(err)
+			return translate(m.withinBudget(w, r, v, cmp.Or(maxBody, web.DefaultBody), h))
 		})
 }
 

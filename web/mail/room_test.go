@@ -416,16 +416,16 @@ func TestActions(t *testing.T) {
 		t.Errorf("flags %v", it.Flags)
 	}
 	act("trash", nil, messageName(h.boxes["INBOX"].ID, 5), messageName(h.boxes["INBOX"].ID, 6))
-	act("delete", nil, messageName(h.boxes["Trash"].ID, 1))
+	act("delete", url.Values{"sure": {"1"}}, messageName(h.boxes["Trash"].ID, 1))
 	if h.count("Trash") != 1 {
 		t.Errorf("the trash has %d", h.count("Trash"))
 	}
-	act("empty", url.Values{"to": {fmt.Sprint(h.boxes["Trash"].ID)}})
+	act("empty", url.Values{"sure": {"1"}, "to": {fmt.Sprint(h.boxes["Trash"].ID)}})
 	if h.count("Trash") != 0 {
 		t.Error("the trash is not empty")
 	}
 	for name, form := range map[string]url.Values{"nothing": {}, "no such thing": {"do": {"explode"}}, "no selection": {"do": {"trash"}, "sel": {"x"}},
-		"too many": {"do": {"trash"}, "sel": {fmt.Sprintf("%d.1%s", h.boxes["INBOX"].ID, strings.Repeat("-2", MaxSelected))}}, "empty the inbox": {"do": {"empty"}, "to": {fmt.Sprint(h.boxes["INBOX"].ID)}},
+		"too many": {"do": {"trash"}, "sel": {fmt.Sprintf("%d.1%s", h.boxes["INBOX"].ID, strings.Repeat("-2", MaxSelected))}}, "empty the inbox": {"sure": {"1"}, "do": {"empty"}, "to": {fmt.Sprint(h.boxes["INBOX"].ID)}},
 		"nowhere": {"do": {"move"}, "to": {"5"}, "sel": {messageName(h.boxes["INBOX"].ID, 7)}}} {
 		if r, _ := h.post("/mail/act", form); r.StatusCode < 400 {
 			t.Errorf("%s: %d", name, r.StatusCode)
@@ -631,7 +631,7 @@ func TestSettings(t *testing.T) {
 	if len(filters) != 2 || filters[0].Subject != "win" || !filters[0].Discard || filters[1].Mailbox != lists.ID || !filters[1].Flag {
 		t.Errorf("filters %+v", filters)
 	}
-	set("filters", url.Values{"do": {"remove:" + h.ruleKey(0)}})
+	set("filters", url.Values{"do": {"remove:" + h.ruleKey(0)}, "sure": {"1"}})
 	set("vacation", url.Values{"do": {"on"}, "subject": {"Away"}, "text": {"Back soon"}, "from": {"2026-12-24"}, "days": {"3"}})
 	v, err := h.store.Vacation(t.Context(), h.ann.ID)
 	h.must(err)

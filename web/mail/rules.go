@@ -11,7 +11,6 @@ import (
 	"trivet/rule"
 	"trivet/storage"
 	"trivet/web"
-	"trivet/web/internal/question"
 	"trivet/web/mail/label"
 	"trivet/web/mail/ruleform"
 )
@@ -122,7 +121,7 @@ func (m *settingsPages) changeRules(r *http.Request, v *web.Visit) error {
 	case verb == "save":
 		rules[n], err = postedRule(r, folders)
 	case verb == "remove":
-		err = question.Ask(r, question.Question{Text: v.T("mail.rule-confirm"), Button: "mail.remove", Back: rulesPath})
+		err = web.Ask(r, web.Question{Text: v.T("mail.rule-confirm"), Button: "mail.remove", Back: rulesPath})
 		rules = slices.Delete(rules, n, n+1)
 	case verb == "switch":
 		rules[n].Disabled = !rules[n].Disabled

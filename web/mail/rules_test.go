@@ -68,6 +68,6 @@ func TestRulesAreNamedByKey(t *testing.T) {
 	key, _, _ = strings.Cut(key, `"`)
 	h.must(h.store.SetFilters(t.Context(), h.ann.ID, []storage.Filter{shop, boss}))
 	h.has(h.page(rulesPath+"?edit="+key), `value="boss"`)
-	h.hasNot(h.submit(200, rulesPath, "do", "remove:"+key), "boss")
-	h.has(h.submit(422, rulesPath, "do", "remove:"+key), "changed elsewhere", "shop")
+	h.hasNot(h.submit(200, rulesPath, "do", "remove:"+key, "sure", "1"), "boss")
+	h.has(h.submit(422, rulesPath, "do", "remove:"+key, "sure", "1"), "changed elsewhere", "shop")
 }

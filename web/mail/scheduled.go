@@ -11,7 +11,6 @@ import (
 	service "trivet/internal/mail"
 	"trivet/internal/mail/later"
 	"trivet/web"
-	"trivet/web/internal/question"
 )
 
 // scheduledPage lists the account's scheduled mail, including that of JMAP and the mail API.
@@ -31,12 +30,18 @@ func (m *composer) listScheduled(w http.ResponseWriter, r *http.Request, v *web.
 }
 
 func (m *composer) cancelScheduled(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	if err := r.ParseForm(); err != nil {
+	messages, err := m.later.List(r.Context(), v.Account.ID)
+	if err != nil {
 		return err
 	}
-	q := question.Question{Text: v.T("mail.scheduled-confirm"), Button: "mail.scheduled-cancel", Back: "/mail/scheduled"}
-	if err := question.Ask(r, q); err != nil {
-		return err
+
+	// Cancelling the webmail's own message loses nothing: it becomes a draft.
+	ofProgram := func(one later.Message) bool { return one.ID == r.PathValue("id") && one.Via != later.Webmail }
+	if slices.ContainsFunc(messages, ofProgram) {
+		q := web.Question{Text: v.T("mail.scheduled-confirm"), Button: "mail.scheduled-cancel", Back: "/mail/scheduled"}
+		if err := web.Ask(r, q); err != nil {
+			return err
+		}
 	}
 
 	if err := m.later.Cancel(r.Context(), v.Account.ID, r.PathValue("id")); err != nil {

@@ -12,7 +12,6 @@ import (
 	"trivet/rule"
 	"trivet/storage"
 	"trivet/web"
-	"trivet/web/internal/question"
 )
 
 // settings is the data of the settings page.
@@ -251,8 +250,8 @@ func (m *settingsPages) deleteFolder(r *http.Request, v *web.Visit, id int64) er
 
 	fillsIt := func(one rule.Rule) bool { return one.Action(rule.FileInto).Mailbox == id }
 	if f.Messages == 0 && slices.ContainsFunc(rules, fillsIt) {
-		q := question.Question{Text: v.T("mail.folder-in-rule", f.Name), Button: "mail.do-delete", Back: r.URL.Path}
-		if err := question.Ask(r, q); err != nil {
+		q := web.Question{Text: v.T("mail.folder-in-rule", f.Name), Button: "mail.do-delete", Back: r.URL.Path}
+		if err := web.Ask(r, q); err != nil {
 			return err
 		}
 	}

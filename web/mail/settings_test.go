@@ -40,9 +40,9 @@ func TestRemovalsAskFirst(t *testing.T) {
 
 	remove := func(path, shown, says string, pairs ...string) {
 		t.Helper()
-		asked := h.submit(409, path, append(pairs, "ask", "1")...)
+		asked := h.submit(409, path, pairs...)
 		h.has(asked, says)
-		h.has(h.page(path), shown, `name="ask"`)
+		h.has(h.page(path), shown)
 		h.hasNot(h.answerQuestion(asked), shown)
 	}
 	remove("/mail/settings/folders", `value="Lists"`, "A rule moves mail into “Lists”", "do", "delete:"+lists)
@@ -57,7 +57,7 @@ func TestRefusedSettingsKeepTheirText(t *testing.T) {
 	h.submit(200, "/mail/settings/folders", "do", "create", "name", "One")
 	h.submit(200, "/mail/settings/folders", "do", "create", "name", "Two")
 	h.items("One", 0)
-	page := h.submit(422, "/mail/settings/folders", "ask", "1", "do", "rename:"+idText(h.boxes["One"].ID), "name", "Two")
+	page := h.submit(422, "/mail/settings/folders", "do", "rename:"+idText(h.boxes["One"].ID), "name", "Two")
 	h.has(page, "There is already a folder “Two”")
 	h.hasNot(page, "rename mailbox")
 

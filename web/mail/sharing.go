@@ -11,7 +11,6 @@ import (
 	"trivet/internal/mail/acl"
 	"trivet/storage"
 	"trivet/web"
-	"trivet/web/internal/question"
 )
 
 // share is one colleague's access, as the settings show it.
@@ -48,8 +47,11 @@ func (m *settingsPages) changeSharing(r *http.Request, v *web.Visit) error {
 	if !known || grant.Mailbox == 0 && r.PostFormValue("mailbox") != "" {
 		return web.ErrNotFound
 	}
-	if err := question.Ask(r, question.Question{Text: v.T("mail.unshare-confirm", colleague), Button: "mail.unshare", Back: r.URL.Path}); err != nil {
-		return err
+	if grant.Rights == "" {
+		q := web.Question{Text: v.T("mail.unshare-confirm", colleague), Button: "mail.unshare", Back: r.URL.Path}
+		if err := web.Ask(r, q); err != nil {
+			return err
+		}
 	}
 
 	err := m.user(v).Share(opening.FromPage(r.Context(), v.Account.Address, r.PostForm), grant)

@@ -221,7 +221,7 @@ func TestEmptyLeavesLaterMail(t *testing.T) {
 	horizon := h.value(h.page(h.box("Junk")), "horizon")
 	h.put("Junk", note1("unseen", "2", ""))
 
-	asked := h.submit(409, "/mail/act", "ask", "1", "do", "empty", "to", idText(h.boxes["Junk"].ID), "horizon", horizon)
+	asked := h.submit(409, "/mail/act", "do", "empty", "to", idText(h.boxes["Junk"].ID), "horizon", horizon)
 	h.items("Junk", 2)
 	h.answerQuestion(asked)
 	h.lists(h.box("Junk"), "unseen")

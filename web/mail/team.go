@@ -8,7 +8,6 @@ import (
 	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
-	"trivet/web/internal/question"
 )
 
 // teamwork is the panel above a conversation in a shared folder.
@@ -33,8 +32,8 @@ func (m *Room) collaborate(w http.ResponseWriter, r *http.Request, v *web.Visit)
 			return m.refuseNote(w, r, v, err)
 		}
 	case "remove":
-		q := question.Question{Text: v.T("mail.note-confirm"), Button: "mail.remove", Back: backPath(r)}
-		if err := question.Ask(r, q); err != nil {
+		q := web.Question{Text: v.T("mail.note-confirm"), Button: "mail.remove", Back: backPath(r)}
+		if err := web.Ask(r, q); err != nil {
 			return err
 		}
 		err = team.RemoveNote(ctx, parseID(argument))

@@ -25,7 +25,7 @@ func (h *house) colleague() *house {
 }
 
 func (h *house) share(level, mailbox string) string {
-	return h.submit(200, "/mail/settings/sharing", "address", "bob@example.org", "level", level,
+	return h.submit(200, "/mail/settings/sharing", "sure", "1", "address", "bob@example.org", "level", level,
 		"mailbox", mailbox)
 }
 
@@ -53,10 +53,10 @@ func TestSharedRights(t *testing.T) {
 	h.hasNot(bob.page(link), "private")
 	hidden(h.box("Sent"), "/mail/export/"+inbox, "/mail/compose?draft="+name)
 	for do := range actions {
-		bob.act(403, do, name, "label", "Tax", "when", "2999-01-01T08:00", "to", inbox,
+		bob.act(403, do, name, "sure", "1", "label", "Tax", "when", "2999-01-01T08:00", "to", inbox,
 			"undo", name+"~"+inbox)
 	}
-	bob.submit(403, "/mail/act", "do", "delete", "every", "q:in:shared")
+	bob.submit(403, "/mail/act", "do", "delete", "sure", "1", "every", "q:in:shared")
 	bob.submit(403, "/mail/team", "do", "take", "sel", name)
 	bob.submit(200, "/mail/compose", "do", "send", "to", "a@x.example", "source", name+":Answered")
 	h.has(h.later(UndoTime), "a@x.example")
@@ -85,7 +85,7 @@ func TestSharedAddress(t *testing.T) {
 	h.has(team(h, "take:0", ""), "has just taken", "Taken by bob@example.org")
 	h.has(team(h, "take:"+idText(bob.ann.ID), ""), "You have taken this")
 	remove := regexp.MustCompile(`remove:\d+`).FindString(team(h, "note", "Refund <now>"))
-	bob.submit(404, "/mail/team", "do", remove, "sel", name)
+	bob.submit(404, "/mail/team", "do", remove, "sure", "1", "sel", name)
 
 	h.has(bob.page("/mail/compose?reply="+name), `selected data-signature="">sales@example.org`)
 	bob.submit(200, "/mail/compose", "do", "send", "from", "sales@example.org", "to", "c@x.example")

@@ -12,7 +12,6 @@ import (
 	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
-	"trivet/web/internal/question"
 	"trivet/web/mail/richtext"
 )
 
@@ -222,8 +221,8 @@ func (m *settingsPages) readTemplates(r *http.Request, v *web.Visit, s *settings
 
 func (m *settingsPages) removeTemplate(r *http.Request, v *web.Visit) error {
 	name := r.PostFormValue("remove")
-	q := question.Question{Text: name + ": " + v.T("mail.delete-confirm"), Button: "mail.remove", Back: r.URL.Path}
-	if err := question.Ask(r, q); err != nil {
+	q := web.Question{Text: name + ": " + v.T("mail.delete-confirm"), Button: "mail.remove", Back: r.URL.Path}
+	if err := web.Ask(r, q); err != nil {
 		return err
 	}
 

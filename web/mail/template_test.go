@@ -105,7 +105,7 @@ func TestTemplatesLeaveAClientsMessagesAlone(t *testing.T) {
 	h.has(h.page("/mail/settings/templates?template=T"), "new.txt")
 	h.items("Templates", clients+1)
 
-	h.submit(200, "/mail/settings/templates", "remove", "T")
+	h.submit(200, "/mail/settings/templates", "remove", "T", "sure", "1")
 	if first := h.items("Templates", clients)[0]; first.UID != 1 {
 		t.Errorf("the first message has the UID %d, want 1", first.UID)
 	}

@@ -17,7 +17,6 @@ import (
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/web"
-	"trivet/web/internal/question"
 )
 
 //go:embed templates assets
@@ -40,7 +39,6 @@ type Config struct {
 // Mount adds the pages.
 func Mount(cfg Config) error {
 	t := cfg.Shell.LazyPage(files, "templates/*.html")
-	questions := question.NewPage(cfg.Shell)
 	access := web.Access{Role: web.User, Body: 8 * sieve.MaxScriptBytes, Edits: true} // a line end takes 6 bytes
 	cfg.Shell.AddSettings(sidebar.Advanced, sidebar.Link{Path: listPath, Label: "sieve.title", First: true})
 	for pattern, act := range map[string]func(*page) (next string, err error){
@@ -56,8 +54,8 @@ func Mount(cfg Config) error {
 			p := &page{cfg: &cfg, request: r, ctx: r.Context(), form: r.Form, visit: v,
 				store: cfg.Store.Sieve, account: v.Account.ID, user: cfg.Mail.For(v.Account)}
 			next, err := act(p)
-			if q, asks := errors.AsType[*question.Question](err); asks {
-				return questions.Show(w, r, v, q)
+			if errors.As(err, new(*web.Question)) {
+				return err
 			}
 			if err != nil || next == "" {
 				return p.render(w, r, t, err)
@@ -134,8 +132,8 @@ func (p *page) change() (string, error) {
 	case p.form.Has("activate"):
 		return listPath, p.activate(p.form.Get("activate"))
 	case p.form.Has("remove"):
-		q := question.Question{Text: p.visit.T("sieve.remove-sure", p.form.Get("remove")), Button: "mail.remove", Back: listPath}
-		if err := question.Ask(p.request, q); err != nil {
+		q := web.Question{Text: p.visit.T("sieve.remove-sure", p.form.Get("remove")), Button: "mail.remove", Back: listPath}
+		if err := web.Ask(p.request, q); err != nil {
 			return "", err
 		}
 		return listPath, p.note("sieve.remove", p.store.Delete(p.ctx, p.account, p.form.Get("remove")))

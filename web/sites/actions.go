@@ -91,7 +91,7 @@ func (p *pages) act(w http.ResponseWriter, r *http.Request, v *web.Visit) error 
 		back = "/sites"
 	}
 	if question := questionOf(v, action, r.PostForm); question != "" {
-		if sure, err := p.shell.Confirm(w, r, v, question, r.URL.RequestURI()); !sure {
+		if err := web.Ask(r, web.Question{Text: question, Back: r.URL.RequestURI()}); err != nil {
 			return err
 		}
 	}

@@ -43,7 +43,7 @@ func (p *pages) revokeDevice(w http.ResponseWriter, r *http.Request, v *web.Visi
 	if d.ID == 0 {
 		return web.Refusal(storage.KindNotFound, "oauth.gone")
 	}
-	if sure, err := p.shell.Confirm(w, r, v, v.T("oauth.revoke-sure", d.Name), devicesPath); !sure {
+	if err := web.Ask(r, web.Question{Text: v.T("oauth.revoke-sure", d.Name), Back: devicesPath}); err != nil {
 		return err
 	}
 	if err := p.remove(r, d, "oauth.device.revoke"); err != nil {

@@ -1,8 +1,5 @@
 // What the administration does with script, beside what app.js does on all pages.
 
-// What cannot be taken back is asked for: by app.js if the form has data-confirm, or else by the server. Once is enough.
-addEventListener("formdata", (e) => e.target.matches("[data-confirm], :has([data-confirm])") && e.formData.set("sure", "1"));
-
 /** <tv-pick label="…"> is a box that picks all others of its form. */
 customElements.define("tv-pick", class extends HTMLElement {
   connectedCallback() {

@@ -1,7 +1,7 @@
 // @ts-check
 // Actions on conversations, from buttons, keys, dragging and swiping. An action names the messages
 // that were on the page when it was started, shows its effect at once, and is sent in the background.
-import { busy, probe, problemOf, refresh, say } from "asset:app.js";
+import { busy, probe, problemOf, refresh, say, visit } from "asset:app.js";
 import { anticipate, confirmed, idOf, outdated, rowOf } from "asset:changes.js";
 import { $, $$, text } from "asset:mail.js";
 import { boxOf, select, selectedRows } from "asset:multiselect.js";
@@ -138,6 +138,13 @@ export function act(fields, target) {
   if (every) body.set("horizon", $('[name="horizon"]')?.value ?? "");
   for (const selection of selections) body.append("sel", selection ?? "");
   const verb = fields.do.split(":")[0];
+  if (verb === "delete") {
+    // The server asks first, and then leads back to the list.
+    body.set("back", $(':is(#mails, .reader) [name="back"]').value);
+    return confirmed(every ? undefined : ids).then(
+      async () => !!(await visit("/mail/act", { body })),
+    );
+  }
   // Opening marks a conversation as read, so that must come first.
   const earlier = [confirmed(every ? undefined : ids), verb === "unread" && position.loading];
   const result = Promise.all(earlier).then(() => post(body));
@@ -182,12 +189,6 @@ async function undo(last = undoable.at(-1)) {
   return true;
 }
 
-/** Performs the action of a button. @param {HTMLButtonElement} button @param {Target} target */
-export function press(button, target) {
-  if (button.dataset.confirm && !confirm(button.dataset.confirm)) return;
-  return act({ do: button.value }, target);
-}
-
 // This listener runs before that of app.js.
 document.addEventListener("submit", (e) => {
   const button = /** @type {HTMLButtonElement} */ (e.submitter);
@@ -198,7 +199,7 @@ document.addEventListener("submit", (e) => {
   e.preventDefault();
   button.closest("details")?.removeAttribute("open");
   $("#more-actions:popover-open")?.hidePopover();
-  busy(null, press(button, targetOf(button)) ?? Promise.resolve());
+  busy(null, act({ do: button.value }, targetOf(button)) ?? Promise.resolve());
 });
 
 document.addEventListener("tv:shown", () => outdated() && refresh());

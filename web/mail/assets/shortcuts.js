@@ -6,7 +6,7 @@ import { busy, say, unfinished } from "asset:app.js";
 import { $, $$, text } from "asset:mail.js";
 import { boxOf } from "asset:multiselect.js";
 import { close, currentRow, moveTo, position, step } from "asset:navigation.js";
-import { act, press, starsOf, targetOf, toolbarOf, undoLast } from "asset:organize.js";
+import { act, starsOf, targetOf, toolbarOf, undoLast } from "asset:organize.js";
 import { pick } from "asset:picker.js";
 
 /** @typedef {{key: string, shiftKey?: boolean, ctrlKey?: boolean, metaKey?: boolean}} Key */
@@ -48,7 +48,7 @@ function pressFor(...verbs) {
   const target = targetOf();
   if (!target.ids.length) return void say(text("None"));
   const button = $(verbs.map((verb) => `[value="${verb}"]`).join(), toolbarOf(target) ?? undefined);
-  return button && press(button, target);
+  return button && act({ do: button.value }, target);
 }
 
 function toggleStar() {

@@ -130,7 +130,7 @@ func (p listPage) makeToken(w http.ResponseWriter, r *http.Request, v *web.Visit
 }
 
 func (p listPage) revoke(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	if sure, err := p.shell.Confirm(w, r, v, v.T("oauth.revoke-sure", r.PostFormValue("name")), path); !sure {
+	if err := web.Ask(r, web.Question{Text: v.T("oauth.revoke-sure", r.PostFormValue("name")), Back: path}); err != nil {
 		return err
 	}
 

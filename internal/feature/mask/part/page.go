@@ -80,7 +80,7 @@ func (p page) change(w http.ResponseWriter, r *http.Request, v *web.Visit) error
 	case mask.Owner != v.Account.Address:
 		return web.ErrNotFound
 	case do == "remove":
-		if sure, err := p.shell.Confirm(w, r, v, v.T("mask.remove-sure", mask.Address), path); !sure {
+		if err := web.Ask(r, web.Question{Text: v.T("mask.remove-sure", mask.Address), Back: path}); err != nil {
 			return err
 		}
 		err = p.Store.RemoveAlias(ctx, mask.Address)
