@@ -165,11 +165,25 @@ func (d *Directory) provision(
 		return p.result, nil
 	}
 
-	if err := d.Store.People.Provision(ctx, p.changes...); err != nil {
+	if err := d.storePlan(ctx, p); err != nil {
 		return p.result, err
 	}
 	p.addFurther(ctx)
 	return p.result, nil
+}
+
+// storePlan checks again for the last administrator, because the others may have left while a file was read.
+func (d *Directory) storePlan(ctx context.Context, p *plan) error {
+	if len(p.leaving) == 0 {
+		return d.Store.People.Provision(ctx, p.changes...)
+	}
+
+	return d.Dispatcher.Edit(ctx, func(ctx context.Context) error {
+		if err := accountpart.KeepAdministrator(ctx, d.Store, p.leaving...); err != nil {
+			return err
+		}
+		return d.Store.People.Provision(ctx, p.changes...)
+	})
 }
 
 func (p *plan) warn(w Wanted, format string, args ...any) {

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"trivet/internal/feature"
-	accountpart "trivet/internal/feature/account/part"
 	"trivet/internal/storage/removal"
 	"trivet/node/control"
 	"trivet/storage"
@@ -48,10 +47,7 @@ func (d *Directory) removeAccount(ctx context.Context, in accountRemoval) (out c
 	if err != nil {
 		return out, err
 	}
-	if err := accountpart.KeepAdministratorAt(ctx, d.Store, address); err != nil {
-		return out, err
-	}
-	aliases, err := d.agreedAliases(ctx, address, in.Aliases)
+	aliases, err := d.CheckRemoval(ctx, address, in.Aliases)
 	if err != nil {
 		return out, err
 	}
@@ -65,7 +61,9 @@ func (d *Directory) removeAccount(ctx context.Context, in accountRemoval) (out c
 	lost, lostErr := d.losses(ctx, address)
 	endMeetings, err := d.PrepareRemoval(ctx, address)
 	if err = cmp.Or(settingsErr, lostErr, err); err == nil {
-		remove := func(ctx context.Context, name string) error { return d.removeWithAliases(ctx, name, aliases) }
+		remove := func(ctx context.Context, _ string) error {
+			return d.RemoveWithAliases(ctx, address, aliases, func(ctx context.Context) error { return d.Store.RemoveAccount(ctx, address) })
+		}
 		out, err = d.removing(remove)(ctx, in.Named)
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/base/textutil"
 	"trivet/internal/feature"
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/control"
 	"trivet/node/internal/operator"
 	"trivet/storage"
@@ -23,11 +24,11 @@ import (
 // aliasPlan is the result of the operation alias.dependent.list.
 type aliasPlan struct {
 	ID      string      `json:"id"`      // empty if there are no aliases
-	Aliases []aliasFate `json:"aliases"` // each after the aliases that it points to
+	Aliases []AliasFate `json:"aliases"` // each after the aliases that it points to
 }
 
-// aliasFate has the targets of an alias before and after a removal. Without targets, the alias is removed too.
-type aliasFate struct {
+// AliasFate has the targets of an alias before and after a removal. Without targets, the alias is removed too.
+type AliasFate struct {
 	Address string   `json:"address"`
 	Before  []string `json:"before"`
 	After   []string `json:"after"`
@@ -72,7 +73,7 @@ func (d *Directory) planAliases(ctx context.Context, in control.Named) (plan ali
 				gone = append(gone, address)
 			}
 
-			plan.Aliases = slices.DeleteFunc(plan.Aliases, func(f aliasFate) bool { return f.Address == address })
+			plan.Aliases = slices.DeleteFunc(plan.Aliases, func(f AliasFate) bool { return f.Address == address })
 			plan.Aliases = append(plan.Aliases, fate)
 		}
 	}
@@ -84,10 +85,10 @@ func (d *Directory) planAliases(ctx context.Context, in control.Named) (plan ali
 }
 
 // fateOf takes addresses out of an alias. postmaster@ and abuse@ must exist, and pass to another administrator.
-func (d *Directory) fateOf(ctx context.Context, alias string, gone []string) (aliasFate, error) {
+func (d *Directory) fateOf(ctx context.Context, alias string, gone []string) (AliasFate, error) {
 	before, err := d.targetsOf(ctx, alias)
 	if err != nil {
-		return aliasFate{}, err
+		return AliasFate{}, err
 	}
 
 	after := slices.DeleteFunc(slices.Clone(before), func(target string) bool { return slices.Contains(gone, target) })
@@ -95,7 +96,7 @@ func (d *Directory) fateOf(ctx context.Context, alias string, gone []string) (al
 		after, err = feature.Query(ctx, d.Store,
 			"SELECT address FROM account WHERE admin AND NOT disabled AND address <> ? ORDER BY id LIMIT 1", engine.FirstText, gone[0])
 	}
-	return aliasFate{alias, before, after}, err
+	return AliasFate{alias, before, after}, err
 }
 
 func (d *Directory) aliasesTo(ctx context.Context, target string) ([]string, error) {
@@ -108,8 +109,13 @@ func (d *Directory) targetsOf(ctx context.Context, alias string) ([]string, erro
 		"SELECT target FROM alias JOIN alias_target ON alias_id = id WHERE address = ? ORDER BY 1", engine.FirstText, alias)
 }
 
-// agreedAliases returns the fates of an account's aliases, if id is that of their plan.
-func (d *Directory) agreedAliases(ctx context.Context, address, id string) ([]aliasFate, error) {
+// CheckRemoval returns the fates of the aliases of an account that is about to be removed or erased. It refuses the
+// last administrator, and an account with aliases unless id is that of their plan.
+func (d *Directory) CheckRemoval(ctx context.Context, address, id string) ([]AliasFate, error) {
+	if err := accountpart.KeepAdministratorAt(ctx, d.Store, address); err != nil {
+		return nil, err
+	}
+
 	plan, err := d.planAliases(ctx, control.Named{Name: address})
 	switch {
 	case storage.KindOf(err) == storage.KindNotFound:
@@ -145,11 +151,12 @@ func (d *Directory) unlessPointedTo(remove func(context.Context, string) error) 
 	}
 }
 
-// removeWithAliases changes the aliases and removes their account. If that is refused, it puts the aliases back.
-func (d *Directory) removeWithAliases(ctx context.Context, address string, fates []aliasFate) error {
-	undo := func(changed []aliasFate, cause error) error {
+// RemoveWithAliases changes the aliases and calls remove, which removes or erases their account in one write.
+// If that is refused, it restores the aliases.
+func (d *Directory) RemoveWithAliases(ctx context.Context, address string, fates []AliasFate, remove func(context.Context) error) error {
+	undo := func(changed []AliasFate, cause error) error {
 		if err := d.restoreAliases(context.WithoutCancel(ctx), changed); err != nil {
-			return fmt.Errorf("%w; and its aliases were not put back: %v", cause, err)
+			return fmt.Errorf("%w; and its aliases were not restored: %v", cause, err)
 		}
 		return cause
 	}
@@ -159,14 +166,14 @@ func (d *Directory) removeWithAliases(ctx context.Context, address string, fates
 			return undo(fates[i+1:], err)
 		}
 	}
-	if err := d.Store.RemoveAccount(ctx, address); err != nil {
+	if err := accountpart.UnlessLastAdministrator(ctx, d.Replica, address, remove); err != nil {
 		return undo(fates, err)
 	}
 	return nil
 }
 
 // restoreAliases gives aliases their former targets, unless somebody has changed them since.
-func (d *Directory) restoreAliases(ctx context.Context, fates []aliasFate) (failures error) {
+func (d *Directory) restoreAliases(ctx context.Context, fates []AliasFate) (failures error) {
 	for _, fate := range fates {
 		now, err := d.targetsOf(ctx, fate.Address)
 		switch {

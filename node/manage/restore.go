@@ -49,7 +49,7 @@ type keptSettings struct {
 	Withheld []string          `json:"withheld,omitempty"` // IMAP capabilities
 	Alerts   bool              `json:"alerts,omitempty"`
 	DNS      map[string][]byte `json:"dns,omitempty"` // certificate files, by name
-	Aliases  []aliasFate       `json:"aliases,omitempty"`
+	Aliases  []AliasFate       `json:"aliases,omitempty"`
 }
 
 // keepSettings stores settings with the removal that has just happened, and reports in out whether that can be

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"trivet/backup"
-	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -55,30 +54,36 @@ type Status struct {
 	Versioned string `json:"versioned,omitempty"`
 }
 
-func (s *Service) erase(ctx context.Context, in Request) ([]Status, error) {
+// erasure adds what only a page sends: the ID of the plan for the account's aliases that it has shown.
+type erasure struct {
+	Request
+	Aliases string `json:"aliases"`
+}
+
+func (s *Service) erase(ctx context.Context, in erasure) ([]Status, error) {
 	local, domain, err := storage.CanonicalAddress(in.Account)
 	if err != nil {
 		return nil, err
 	}
 	address := local + "@" + domain
-	if !in.Removed {
-		if err := accountpart.KeepAdministratorAt(ctx, s.Store, address); err != nil {
-			return nil, err
-		}
-		if _, err := s.directory.PassOnCalendars(ctx, address); err != nil {
-			return nil, err
-		}
+
+	var id int64
+	write := func(conditional context.Context) (err error) {
+		s.journal.Flush(ctx) // must not use up the erasure's condition
+		id, err = s.Store.Erasures.Erase(conditional, address, in.Reference, in.Removed)
+		return err
 	}
 
-	endMeetings, err := s.directory.PrepareRemoval(ctx, address)
+	endMeetings := func(context.Context) error { return nil }
+	if in.Removed {
+		err = write(ctx)
+	} else {
+		endMeetings, err = s.removeBy(ctx, address, in.Aliases, write)
+	}
 	if err != nil {
 		return nil, err
 	}
-	s.journal.Flush(ctx)
-	id, err := s.Store.Erasures.Erase(ctx, address, in.Reference, in.Removed)
-	if err != nil {
-		return nil, err
-	}
+
 	// The settings of a removed account's address may be those of its next holder.
 	holder, err := s.Store.Resolve(ctx, address)
 	if err != nil {
@@ -89,13 +94,29 @@ func (s *Service) erase(ctx context.Context, in Request) ([]Status, error) {
 			return nil, err
 		}
 	}
-	if !in.Removed {
-		if err := endMeetings(ctx); err != nil {
-			return nil, err
-		}
+	if err := endMeetings(ctx); err != nil {
+		return nil, err
 	}
+
 	all, err := s.erasures(ctx)
 	return slices.DeleteFunc(all, func(st Status) bool { return st.ID != id }), err
+}
+
+// removeBy does what precedes the removal of an account, and then calls erase.
+func (s *Service) removeBy(
+	ctx context.Context, address, aliasPlan string, erase func(context.Context) error,
+) (endMeetings func(context.Context) error, _ error) {
+	aliases, err := s.directory.CheckRemoval(ctx, address, aliasPlan)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.directory.PassOnCalendars(ctx, address); err != nil {
+		return nil, err
+	}
+	if endMeetings, err = s.directory.PrepareRemoval(ctx, address); err != nil {
+		return nil, err
+	}
+	return endMeetings, s.directory.RemoveWithAliases(ctx, address, aliases, erase)
 }
 
 func (s *Service) erasures(ctx context.Context) (all []Status, err error) {

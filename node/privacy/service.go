@@ -39,7 +39,8 @@ func (s *Service) Operations() map[string]control.Operation {
 		Retain.Bind(s.retain), Hold.Bind(s.hold), Release.Bind(s.release),
 		SetAuditor.Bind(s.setAuditor), ListArchives.Bind(control.Listing(s.archives)),
 		Search.Bind(s.search), ShowLog.Bind(s.log),
-		Erase.Bind(s.erase), ListErasures.Bind(control.Listing(s.erasures)), Scrub.Bind(s.scrub),
+		map[string]control.Operation{Erase.Name: control.Op(s.erase)},
+		ListErasures.Bind(control.Listing(s.erasures)), Scrub.Bind(s.scrub),
 	)
 }
 

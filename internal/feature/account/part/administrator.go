@@ -15,20 +15,12 @@ import (
 
 var errLastAdministrator = errors.New("this is the last administrator; appoint another one first")
 
-// signsOn is the condition for an account whose password an identity provider may check.
-const signsOn = "(domain_id IN (SELECT domain_id FROM identity_source) OR id IN (SELECT account_id FROM identity_link))"
-
 // KeepAdministrator fails if leaving has an enabled administrator, and no other one can log in. Every operation
 // that takes an account's role or login away calls it before its first write.
 func KeepAdministrator(ctx context.Context, s *storage.Store, leaving ...storage.Account) error {
-	type administrator struct {
-		id        int64
-		address   string
-		federated bool
-	}
-	all, err := feature.Query(ctx, s, "SELECT id, address, "+signsOn+" FROM account WHERE admin AND NOT disabled",
-		func(st *sqlite.Stmt) administrator {
-			return administrator{st.ColumnInt64(0), st.ColumnText(1), st.ColumnBool(2)}
+	all, err := feature.Query(ctx, s, "SELECT id, address FROM account WHERE admin AND NOT disabled",
+		func(st *sqlite.Stmt) storage.Account {
+			return storage.Account{ID: st.ColumnInt64(0), Address: st.ColumnText(1)}
 		})
 	if err != nil {
 		return err
@@ -36,9 +28,9 @@ func KeepAdministrator(ctx context.Context, s *storage.Store, leaving ...storage
 
 	var refusal error
 	for _, a := range all {
-		if slices.ContainsFunc(leaving, func(l storage.Account) bool { return l.ID == a.id }) {
-			refusal = &storage.Error{Op: "change " + a.address, Kind: storage.KindInvalid, Err: errLastAdministrator}
-		} else if has, err := HasPassword(ctx, s, a.address); err != nil || has || a.federated {
+		if slices.ContainsFunc(leaving, func(l storage.Account) bool { return l.ID == a.ID }) {
+			refusal = &storage.Error{Op: "change " + a.Address, Kind: storage.KindInvalid, Err: errLastAdministrator}
+		} else if able, err := CanLogIn(ctx, s, a); err != nil || able {
 			return err
 		}
 	}
@@ -57,14 +49,28 @@ func KeepAdministratorAt(ctx context.Context, s *storage.Store, address string) 
 	return KeepAdministrator(ctx, s, a)
 }
 
-// Disable disables an account unless it is the last administrator, even if two of them disable each other at once.
-func Disable(ctx context.Context, r *replica.Replica, address string) error {
+// UnlessLastAdministrator calls write, which ends an account's login in one write. If two administrators do that to
+// each other at once, it refuses the second.
+func UnlessLastAdministrator(ctx context.Context, r *replica.Replica, address string, write func(context.Context) error) error {
 	return r.Dispatcher.Edit(ctx, func(ctx context.Context) error {
 		if err := KeepAdministratorAt(ctx, r.Store, address); err != nil {
 			return err
 		}
-		return r.Store.SetDisabled(ctx, address, true)
+		return write(ctx)
 	})
+}
+
+// Disable disables an account unless it is the last administrator.
+func Disable(ctx context.Context, r *replica.Replica, address string) error {
+	return UnlessLastAdministrator(ctx, r, address, func(ctx context.Context) error { return r.Store.SetDisabled(ctx, address, true) })
+}
+
+// CanLogIn reports whether an account has a way to log in while it is enabled.
+func CanLogIn(ctx context.Context, s *storage.Store, a storage.Account) (bool, error) {
+	if has, err := HasPassword(ctx, s, a.Address); err != nil || has {
+		return has, err
+	}
+	return SignsOn(ctx, s, a)
 }
 
 // HasPassword reports whether an account has a password of its own, or an invitation to choose one.
@@ -81,6 +87,7 @@ func HasPassword(ctx context.Context, s *storage.Store, address string) (bool, e
 
 // SignsOn reports whether an account can log in by single sign-on or a directory.
 func SignsOn(ctx context.Context, s *storage.Store, a storage.Account) (bool, error) {
-	found, err := feature.Select("SELECT address FROM account WHERE id = ? AND "+signsOn)(ctx, s, a)
+	found, err := feature.Select(`SELECT address FROM account WHERE id = ?
+		AND (domain_id IN (SELECT domain_id FROM identity_source) OR id IN (SELECT account_id FROM identity_link))`)(ctx, s, a)
 	return len(found) > 0, err
 }
