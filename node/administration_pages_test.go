@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/base64"
 	"fmt"
 	"html"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"trivet/internal/feature"
@@ -156,6 +158,127 @@ func TestLastAdministratorStaysAtEveryEntrance(t *testing.T) {
 	o.wantRows(administrators, "bob@ void@")
 }
 
+func TestOneOfTwoAdministratorsWhoEndEachOtherRemains(t *testing.T) {
+	for operation, fields := range map[string]string{
+		"account.disable": `"address":"WHO","disabled":true`,
+		"account.lock":    `"name":"WHO"`,
+		"account.set":     `"address":"WHO","admin":false`,
+		"account.import":  `"csv":"CSV"`,
+		"account.remove":  `"name":"WHO","aliases":"PLAN"`,
+		"account.erase":   `"account":"WHO","aliases":"PLAN"`,
+	} {
+		t.Run(operation, func(t *testing.T) {
+			o := newOffice(t)
+			o.must("alias.set", `"address":"postmaster@","targets":["kim@far.example"]`) // or it would hold on to one of them
+			o.must("alias.set", `"address":"abuse@","targets":["kim@far.example"]`)
+
+			for round := range 3 {
+				o.appoint(fmt.Sprintf("a%d@", round))
+				o.endEachOther(operation, fields)
+			}
+		})
+	}
+}
+
+func (o office) appoint(address string) {
+	o.must("account.set", `"password":"correct horse","address":"`+address+`"`)
+	o.must("account.set", `"admin":true,"address":"`+address+`"`)
+	o.must("alias.add", `"address":"to-`+address+`","targets":["`+address+`"]`) // a removal begins with this write
+}
+
+// endEachOther calls an operation for both administrators at once.
+func (o office) endEachOther(operation, fields string) {
+	var requests []string
+	for address := range strings.FieldsSeq(o.rows(administrators)) {
+		var plan struct{ ID string }
+		if err := control.NewClient(o.node.Dir).Ask(o.Context(), "alias.dependent.list", control.Named{Name: inDomain(address)}, &plan); err != nil {
+			o.Fatal(err)
+		}
+		csv := base64.StdEncoding.EncodeToString([]byte(inDomain("address,disabled\n" + address + ",true")))
+		requests = append(requests, strings.NewReplacer("WHO", address, "PLAN", plan.ID, "CSV", csv).Replace(fields))
+	}
+
+	var both sync.WaitGroup
+	answers := make([]error, len(requests))
+	for i, request := range requests {
+		both.Go(func() { answers[i] = o.command(operation, request) })
+	}
+	both.Wait()
+
+	if left := strings.Fields(o.rows(administrators)); len(left) != 1 {
+		o.Fatalf("got the administrators %q after the answers %v, want one", left, answers)
+	}
+}
+
+func TestSettingsTextIsStoredWholeOrNotAtAll(t *testing.T) {
+	o := newOffice(t, "ann@")
+	o.must("group.add", `"address":"team@","owner":"ann@","senders":"members"`)
+	o.must("database.create", `"name":"shop","owner":"ann@"`)
+	const apply = "do=settings-apply&text=[domain.'first.example']\n[account.'new@']\n"
+
+	for mistake, want := range map[string]string{
+		"[account.'ann@']\nquota_bytes = -1":                "a quota must be positive",
+		"[account.'ann@'.access]\n'bbo@' = 'read'":          "there is no account bbo@",
+		"[account.'ann@'.access]\n'new@' = 'all'":           "the levels are",
+		"[account.'other@']\nquota_bytes = -1":              "a quota must be positive",
+		"[account.'team@']":                                 "in use by the group",
+		"[account.'admin@']\nadmin = false":                 "last administrator",
+		"[domain.'example.org']\ndelimiter = 'ab'":          "one character",
+		"[domain.'example.org']\nalias_of = 'no.example'":   "there is no domain no.example",
+		"[domain.'example.org']\ncatch_all = 'bbo@'":        "bbo@ does not exist here",
+		"[domain.'example.org']\nadministrators = ['bbo@']": "there is no account bbo@",
+		"[alias]\n'info@' = ['bbo@']":                       "bbo@ does not exist here",
+		"[alias]\n'info@' = ['no address']":                 "no address",
+		"[alias]\n'new@' = ['ann@']":                        "in use by the account",
+		"[alias]\n'info@no.example' = ['ann@']":             "there is no domain no.example",
+		"[group.'team@']\nsenders = 'few'":                  "few",
+		"[group.'ann@']\nowner = 'ann@'":                    "in use by the account",
+		"[forward.'ann@']\ntargets = ['bbo@']":              "bbo@ does not exist here",
+		"[spam.'*']\njunk = 7.0":                            "from 0.5 to 1",
+		"[spam.'bbo@']\nmode = 'off'":                       "there is no account bbo@",
+		"[senders.'bbo@']\nblock = ['far.example']":         "there is no account bbo@",
+		"[database.'No']\nowner = 'ann@'":                   "begins with a letter",
+		"[database.shop]\nowner = 'bbo@'":                   "there is no account bbo@",
+		"[database.shop]\nquota_bytes = -1":                 "a quota must be positive",
+		"[database.shop.grants]\n'new@' = 'all'":            "the privileges are",
+	} {
+		refusal := o.find(`role="alert"><strong>(.*)`, o.post("/admin/settings", apply+mistake))
+		o.has(mistake+": "+refusal, want, "!after 1 changes")
+		o.wantRows("SELECT name FROM domain", "example.org")
+	}
+
+	o.has(o.post("/admin/settings", apply+"[alias]\n'a@' = ['b@', 'abuse@first.example']\n'b@' = ['new@', 'kim@far.example']"), "200 OK")
+	o.wantRows("SELECT address FROM alias_target JOIN alias ON id = alias_id WHERE target = 'b@'", "a@")
+}
+
+func TestSettingsTextReplacesTheAdministrator(t *testing.T) {
+	o := newOffice(t, "bob@")
+	o.must("settings.apply", `"text":"[account.'admin@']\ndisabled = true\n[account.'bob@']\nadmin = true"`)
+	o.wantRows(administrators, "bob@")
+}
+
+func TestAccountIsErasedWithItsAliases(t *testing.T) {
+	o := newOffice(t, "dan@", "bob@")
+	const aliases = "SELECT address || '>' || target FROM alias JOIN alias_target ON alias_id = id WHERE address > 'q' ORDER BY 1"
+	o.must("alias.add", `"address":"sales@","targets":["dan@"]`)
+	o.must("alias.add", `"address":"team@","targets":["dan@","bob@"]`)
+	o.has(fmt.Sprint(o.command("account.erase", `"account":"dan@"`)), "an alias points to it", "sales@")
+
+	const erase = "do=account-erase&account=dan@"
+	question := o.post("/admin/accounts/dan@", erase)
+	o.has(question, "cannot be undone", "sales@ is removed too", "team@ then leads only to bob@")
+	agreed := erase + "&sure=1&aliases=" + o.find(`name="aliases" value="(\w+)"`, question)
+
+	o.must("archive.hold", `"address":"dan@","reason":"a case"`)
+	o.has(o.post("/admin/accounts/dan@", agreed), "legal hold")
+	o.wantRows(aliases, "sales@>dan@ team@>bob@ team@>dan@")
+
+	o.must("archive.release", `"name":"dan@"`)
+	o.has(o.post("/admin/accounts/dan@", agreed), "200 OK")
+	o.wantRows(aliases, "team@>bob@")
+	o.wantRows("SELECT address FROM account ORDER BY 1", "admin@ bob@")
+}
+
 func TestPoliciesAreStoredWholeOrNotAtAll(t *testing.T) {
 	o := newOffice(t)
 	for _, form := range []string{"masked-addresses=7&max-message-size=lots", "masked-addresses=lots&max-message-size=7MiB"} {
@@ -221,7 +344,7 @@ func TestAccountIsRemovedAndRestoredWithItsAliases(t *testing.T) {
 
 	const remove = "do=account-remove&address=dan@"
 	const plan = `name="aliases" value="(\w+)"`
-	outdated := o.find(plan, o.get("/admin/accounts/dan@"))
+	outdated := o.find(plan, o.post("/admin/accounts/dan@", remove))
 	o.must("alias.add", `"address":"team@","targets":["dan@","bob@","chain@"]`)
 	before := o.rows(aliases)
 	o.has(o.post("/admin/accounts/dan@", remove+"&sure=1&aliases="+outdated), "aliases have changed")

@@ -12,7 +12,6 @@ import (
 
 	"trivet/internal/base/opening"
 	"trivet/internal/feature"
-	accountpart "trivet/internal/feature/account/part"
 	mailpart "trivet/internal/mail/part"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -251,8 +250,8 @@ func (a *Applier) trySettings(ctx context.Context, in Request) (Applied, error) 
 	return plan, err
 }
 
-// applySettings performs the steps in dependency order and journals each one. It stops at the first
-// error; the document can then be applied again.
+// applySettings performs the steps in dependency order and journals each one. If one fails although the
+// plan has checked it, the others are left out, and the document can be applied again.
 func (a *Applier) applySettings(ctx context.Context, in Request) (Applied, error) {
 	// The dispatcher goes on without a leader, and a plan from an outdated state would omit steps.
 	if err := a.ReadBarrier(ctx); err != nil {
@@ -320,23 +319,13 @@ func (a *Applier) plan(ctx context.Context, text string) (Applied, error) {
 		return Applied{}, err
 	}
 
-	if err := a.keepAdministrator(ctx, accounts, wanted); err != nil {
+	steps, err := stepsBetween(now, wanted, operator.Target(accounts))
+	if err != nil {
 		return Applied{}, err
 	}
 
-	steps, err := stepsBetween(now, wanted, operator.Target(accounts))
+	err = cmp.Or(a.keepAdministrator(ctx, accounts, wanted), a.checkSteps(ctx, now, steps))
 	return Applied{Changes: steps, Unapplied: unapplied(now, wanted)}, err
-}
-
-// keepAdministrator refuses a document that disables the last administrator, before its first step is made.
-func (a *Applier) keepAdministrator(ctx context.Context, accounts []storage.Account, wanted settingsText) error {
-	var leaving []storage.Account
-	for _, account := range accounts {
-		if account.Admin && wanted.Accounts[account.Address].Disabled {
-			leaving = append(leaving, account)
-		}
-	}
-	return accountpart.KeepAdministrator(ctx, a.Store, leaving...)
 }
 
 // settingsProblem rewrites a TOML error to show its position in the document.

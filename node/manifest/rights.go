@@ -10,6 +10,7 @@ import (
 	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/control"
 	"trivet/node/manage"
+	"trivet/storage"
 )
 
 // rightsSteps adds the steps for administrators, access to mail, and the owners of databases.
@@ -31,9 +32,13 @@ func rightsSteps(now, wanted settingsText, step func(string, any, string, ...any
 		}
 	}
 
-	// Demotions follow promotions, because one administrator must remain.
+	// Administrators leave after others have been appointed or enabled, because one administrator must remain.
 	for address, a := range sorted(wanted.Accounts) {
-		if !a.Admin && now.Accounts[address].Admin {
+		old := now.Accounts[address]
+		if a.Disabled && !old.Disabled && old.Admin {
+			loginStep(address, true, step)
+		}
+		if !a.Admin && old.Admin {
 			step(manage.SetAccount.Name, map[string]any{"address": address, "admin": false}, "end the administrator's role of %s", address)
 		}
 	}
@@ -44,6 +49,23 @@ func rightsSteps(now, wanted settingsText, step func(string, any, string, ...any
 		}
 	}
 	return nil
+}
+
+// keepAdministrator refuses a document after which no administrator could log in.
+func (a *Applier) keepAdministrator(ctx context.Context, accounts []storage.Account, wanted settingsText) error {
+	var leaving []storage.Account
+	for _, account := range accounts {
+		switch after, named := wanted.Accounts[account.Address]; {
+		case !named:
+		case !after.Admin || after.Disabled:
+			leaving = append(leaving, account)
+		default:
+			if able, err := accountpart.CanLogIn(ctx, a.Store, account); err != nil || able {
+				return err
+			}
+		}
+	}
+	return accountpart.KeepAdministrator(ctx, a.Store, leaving...)
 }
 
 // opensOf returns what steps would open besides what they name.

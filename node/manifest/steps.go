@@ -17,7 +17,6 @@ import (
 	"trivet/node/internal/operator"
 	"trivet/node/manage"
 	"trivet/storage"
-	"trivet/storage/directory"
 )
 
 // stepsBetween returns the steps that change now into wanted, in dependency order. admin is the
@@ -78,13 +77,8 @@ func stepsBetween(now, wanted settingsText, admin string) (steps []Step, err err
 			step(manage.SetAccount.Name, manage.Wanted{Address: address, Name: &a.Name},
 				"name %s %q", address, a.Name)
 		}
-		if a.Disabled != old.Disabled {
-			verb := "log in"
-			if a.Disabled {
-				verb = "not log in"
-			}
-			step("account.disable", manage.DisableChange{Address: address, Disabled: a.Disabled},
-				"let %s %s", address, verb)
+		if a.Disabled != old.Disabled && !(a.Disabled && old.Admin) { // rightsSteps disables administrators
+			loginStep(address, a.Disabled, step)
 		}
 		if a.QuotaBytes != old.QuotaBytes || a.QuotaMessages != old.QuotaMessages {
 			step("account.quota", manage.QuotaChange{
@@ -99,15 +93,6 @@ func stepsBetween(now, wanted settingsText, admin string) (steps []Step, err err
 		old, there := now.Aliases[storedName(address)]
 		if sameNames(old, targets) {
 			continue
-		}
-		// Validate first, so that a dry run finds the mistake, and no earlier step is taken in vain.
-		if _, err := storage.WrittenAddress(address); err != nil {
-			return nil, err
-		}
-		for _, written := range targets {
-			if _, err := directory.WrittenRecipient(written); err != nil {
-				return nil, err
-			}
 		}
 		operation := "alias.add"
 		if there {
@@ -130,6 +115,14 @@ func stepsBetween(now, wanted settingsText, admin string) (steps []Step, err err
 	}
 	steps = append(steps, laterSteps(now, wanted, &err)...)
 	return targetsFirst(steps), err
+}
+
+func loginStep(address string, disabled bool, step func(string, any, string, ...any)) {
+	verb := "log in"
+	if disabled {
+		verb = "not log in"
+	}
+	step("account.disable", manage.DisableChange{Address: address, Disabled: disabled}, "let %s %s", address, verb)
 }
 
 // creations adds the steps that create domains and accounts, to which all other steps may refer.
