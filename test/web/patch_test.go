@@ -2,6 +2,7 @@ package web
 
 import (
 	"fmt"
+	"net/url"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -162,4 +163,29 @@ func TestBrowserToastLeavesSaveFree(t *testing.T) {
 	b.Do("type again", chromedp.SendKeys("#display-name", "a"), chromedp.WaitVisible(".savebar"))
 	b.Until(`document.querySelector(".toast").getBoundingClientRect().right <= document.querySelector(".savebar").getBoundingClientRect().left`)
 	b.Shots("toast-beside-savebar")
+}
+
+func TestBrowserParameterMayBeNamedLikeAProperty(t *testing.T) {
+	t.Parallel()
+	n, b := newAdminBrowser(t, "/admin")
+	n.Command("", "database", "add", "shop", "--owner", "admin@"+domain)
+	b.Open("/sql/shop?sql=" + url.QueryEscape("SELECT :method || :elements"))
+	b.Do("run", chromedp.SendKeys("#ask [name=method]", "credit"), chromedp.SendKeys("#ask [name=elements]", "card"), browser.Click("#ask .primary"))
+	b.Text("creditcard")
+	b.Until(`location.search.includes("method=credit") && !location.search.includes("_write")`)
+}
+
+// The second click comes while the edit is on its way, and must not send it again.
+func TestBrowserQuickClicksSaveACellOnce(t *testing.T) {
+	t.Parallel()
+	n, b := newAdminBrowser(t, "/admin")
+	n.Command("", "database", "add", "shop", "--owner", "admin@"+domain)
+	n.Command("", "sql", "-d", "shop", "-c", "CREATE TABLE t (id integer PRIMARY KEY, a text, b text); INSERT INTO t VALUES (1, 'a', 'b'), (2, 'c', 'd')")
+	b.Open("/sql/shop?_write=1&sql=" + url.QueryEscape("SELECT * FROM t"))
+	b.Do("edit", browser.Click(`.cell[value="id=1/a"]`), chromedp.WaitVisible(".editor [name=value]:focus"))
+	b.Press("new")
+	b.Do("click on two cells", chromedp.Evaluate[chromedp.Void](
+		`for (const place of ["id=1/b", "id=2/b"]) document.querySelector('.cell[value="' + place + '"]').click()`))
+	b.Until(`document.querySelector(".editor [name=value]")?.value === "d" && !document.querySelector(".notice.fail") &&
+		document.querySelector('.cell[value="id=1/a"]').textContent === "new"`)
 }

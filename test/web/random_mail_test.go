@@ -44,10 +44,10 @@ func (o *randomOffice) webmail() section {
 	return section{path: "/mail", prepare: prepare, stored: o.allMail,
 		events: []event{{"Kim writes", o.customerWrites}, {"a private note arrives", o.colleagueWrites}},
 		moves: []move{
-			{"open a conversation", "main:not(:has(#write)) .mail > a", 6, click},
-			{"open a conversation while writing", "main:has(#write) .mail > a", 1, click},
+			{"open a conversation", "main:not(:has(#write)) .mail > a", 6, open},
+			{"open a conversation while writing", "main:has(#write) .mail > a", 1, open},
 			{"open a folder", `.side [data-key="gi"], .side [data-key="gd"]`, 1, click},
-			{"open a draft", `a.folded.draft, .thread a[href*="compose?draft="]`, 8, openDraft},
+			{"open a draft", `a.folded.draft, .thread a[href*="compose?draft="]`, 8, open},
 			{"star", ".mail .star", 1, click},
 			{"archive", `main:not(:has(#write)) .reader [value="archive"]`, 1, click},
 			{"undo", ".toast > button", 2, click},
@@ -60,7 +60,7 @@ func (o *randomOffice) webmail() section {
 			{"name a subject", "#write [name=subject][value='']", 4, typeWord},
 			{"attach", ".paper", 1, attach},
 			{"save", `#write [value="save"]`, 2, click},
-			{"continue in the other tab", `#write:has(.recipient) .paper`, 4, continueElsewhere},
+			{"continue in the other tab", `html:has(#user-menu [title^="ann@"]) #write:has(.recipient) .paper`, 4, continueElsewhere},
 			{"send", `#write [value="send"]`, 4, send},
 		}}
 }
@@ -140,8 +140,8 @@ func forward(b *tab, at aim) {
 	}
 }
 
-// openDraft opens a draft. If that stops a message which was about to leave, the page must say so.
-func openDraft(b *tab, at aim) {
+// open opens a conversation or a draft. If that stops a message which was about to leave, the page must say so.
+func open(b *tab, at aim) {
 	form := b.formAfter(at)
 	if form != nil && ask[bool](b, `document.querySelector(".toasts").textContent.includes("Taken back")`) {
 		b.office.promised = slices.DeleteFunc(b.office.promised, func(p promise) bool { return slices.Contains(form.Words, p.mark) })
@@ -170,7 +170,7 @@ func attach(b *tab, _ aim) {
 // and may send.
 func continueElsewhere(b *tab, at aim) {
 	i := slices.IndexFunc(b.office.tabs, func(other *tab) bool { return other != b && other.person == b.person })
-	if i < 0 || !b.try(`#write [value="save"]`, click) {
+	if !b.try(`#write [value="save"]`, click) {
 		return
 	}
 

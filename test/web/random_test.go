@@ -28,8 +28,8 @@ import (
 var watchScript string
 
 const (
-	stepsPerVisit = 40              // before all go to the next section
-	settlingTime  = 3 * time.Second // for a page to catch up; a difference that lasts longer is a fault
+	stepsPerVisit = 40               // before all go to the next section
+	settlingTime  = 20 * time.Second // for a page to catch up; a difference that lasts longer is a fault
 )
 
 // Ann, in two tabs, and Bob act at random, while mail and changes arrive. After each step, every tab

@@ -44,6 +44,11 @@ export function ownedByScript(element) {
 export const sentAs = new WeakMap();
 for (const e of document.querySelectorAll(":not(:defined), [data-whole]")) sentAs.set(e, e.outerHTML);
 
+// A field named "method" or "elements", as a query's parameter may be, hides that property of its form.
+const methodOf = (form) => form.getAttribute("method") ?? "get";
+/** fieldsOf returns the controls of a form. */
+export const fieldsOf = (form) => [...Reflect.get(HTMLFormElement.prototype, "elements", form)];
+
 /** isChanged reports whether a field differs from what the server sent. */
 export function isChanged(field) {
   if (field.options) return field.selectedIndex !== Math.max(field.length ? 0 : -1, [...field].findIndex((o) => o.defaultSelected));
@@ -59,7 +64,7 @@ export function isChanged(field) {
 export function isTyped(form) {
   if (!root.dataset.account || !form.matches('[method="post"]:not([data-hold])')) return false;
   const counts = form.matches("[data-save], [data-edits]") ? "*" : 'textarea, input:not([type="checkbox"], [type="radio"])';
-  return form.hasAttribute("data-typed") || [...form.elements].some((f) => f.matches(counts) && !f.matches('[type="password"], [data-hold]') && isChanged(f));
+  return form.hasAttribute("data-typed") || fieldsOf(form).some((f) => f.matches(counts) && !f.matches('[type="password"], [data-hold]') && isChanged(f));
 }
 
 let agreed; // whether the user has agreed to leave what is typed, or is sending it
@@ -208,7 +213,7 @@ async function request(url, { form, body, bar, keep = false, replace = !!body, q
   let answer, html;
   try {
     const { Patch, stateOf } = await import(root.dataset.patch);
-    const sent = new Map([...(form?.elements ?? [])].map((field) => [field, stateOf(field)]));
+    const sent = new Map((form ? fieldsOf(form) : []).map((field) => [field, stateOf(field)]));
     answer = bar ? await post(url, body, bar) : await fetch(url, { method: body ? "POST" : "GET", body, signal: mine.signal, headers });
     if (mine.signal.aborted) return !!bar && answer.ok; // an upload goes on behind the next page
     if (!answer.status) throw new TypeError("no answer");
@@ -308,7 +313,7 @@ addEventListener("click", (e) => {
 addEventListener("submit", (e) => {
   const form = e.target, button = e.submitter, logout = form.matches('[action="/logout"]');
   const ask = logout ? localStorage.unsent : button?.dataset.confirm ?? form.dataset.confirm;
-  if (e.defaultPrevented || form.method === "dialog") return;
+  if (e.defaultPrevented || methodOf(form) === "dialog") return;
   if (!enhanced && !logout) return void (queue && button?.dataset.queue && submitOrQueue(e));
   if (form.matches('[action="/theme"]')) form.back.value = location.pathname + location.search; // links have changed the page since it was loaded
   if (!within(form) || (ask && !confirm(ask))) return e.preventDefault();
@@ -320,7 +325,7 @@ addEventListener("submit", (e) => {
   if (!live && !waits && banner.hidden) return;
   e.preventDefault();
   if (!live && !waits) return say(root.dataset.offline);
-  if (form.method === "post" && button?.matches(".busy")) return;
+  if (methodOf(form) === "post" && button?.matches(".busy")) return;
   busy(button, (async () => {
     if (!live || (waits && !document.querySelector("tv-events"))) await probe(); // nothing else has told whether the server is there
     if (waits && !(await online(form))) return false;
@@ -348,16 +353,30 @@ const enqueue = (url, button) => queue(url, new FormData(button.form, button), b
 
 /** submit sends a form without leaving the page, and returns true if it was accepted or queued. */
 export async function submit(form, button) {
+  if (form === posted?.form) return submitAfterAnswer(form, button);
   const data = new FormData(form, button), url = new URL(button?.getAttribute("formaction") ?? form.getAttribute("action") ?? location.href, location.href);
-  form.closest(".toast")?.remove(); // its action works once
-  if (form.method === "get") {
+  if (methodOf(form) === "get") {
     url.search = new URLSearchParams(data);
     return visit(url, { form });
   }
   // Only what has certainly not been sent may be sent later, so the server is asked first.
   if (queue && button?.dataset.queue && (await probe()) === undefined) return enqueue(url, button);
-  if (form.enctype !== "multipart/form-data") return visit(url, { form, body: new URLSearchParams(data) });
-  return visit(url, { form, body: data, bar: form.querySelector("progress") });
+  const files = form.enctype === "multipart/form-data";
+  const accepted = visit(url, { form, body: files ? data : new URLSearchParams(data), bar: files && form.querySelector("progress") });
+  const mine = (posted = { form, answered: accepted.finally(() => posted === mine && (posted = null)) });
+  if (await mine.answered) form.closest(".toast")?.remove(); // its action works once
+  return accepted;
+}
+
+let posted; // the form that waits for its answer
+// submitAfterAnswer presses a second button of that form once the page shows the answer, so that the first change is not sent twice.
+async function submitAfterAnswer(form, button) {
+  const [name, id] = [(b) => `${b.name}=${b.value} ${b.form?.getAttribute("id")}`, form.getAttribute("id")];
+  const wanted = button && name(button);
+  await posted.answered;
+  if (form.isConnected && (!button || button.form === form)) return submit(form, button);
+  const same = id && [...document.querySelectorAll("button")].find((b) => name(b) === wanted);
+  return !!same && submit(same.form, same);
 }
 
 let wentBack;

@@ -1,7 +1,7 @@
 // @ts-check
 // Makes the page equal to one that the server has sent. It changes only what differs, so the focus,
 // scroll positions, open menus and frames stay. MARKUP.md lists the attributes that control it.
-import { isChanged, isTyped, ownedByScript, sentAs } from "asset:app.js";
+import { fieldsOf, isChanged, isTyped, ownedByScript, sentAs } from "asset:app.js";
 
 /**
  * @typedef {HTMLInputElement | HTMLTextAreaElement | HTMLSelectElement} Field
@@ -88,7 +88,7 @@ function reset(field) {
 function repeats(page, form) {
   /** @type {Field[]} */
   const theirs = all(page, "input, textarea, select");
-  const typed = /** @type {any[]} */ ([...form.elements]).filter(isChanged);
+  const typed = /** @type {Field[]} */ (fieldsOf(form)).filter(isChanged);
   return (
     typed.length > 0 &&
     typed.every(({ name, value }) => theirs.some((f) => f.name === name && f.value === value))
@@ -121,7 +121,8 @@ export class Patch {
     if (!held && !atRisk && !(sender && refused)) return;
 
     // A form cannot stay whole if its fields stand elsewhere in the page.
-    const scattered = [...form.elements].some((field) => !form.contains(field) && isChanged(field));
+    const fields = /** @type {Field[]} */ (fieldsOf(form));
+    const scattered = fields.some((field) => !form.contains(field) && isChanged(field));
     if (scattered && !held) {
       this.loses ||= !repeats(this.next, form);
       return;
