@@ -27,6 +27,8 @@ var (
 	looseEnd = regexp.MustCompile(`^if [^,]*$|,(?: but [^,]*| for example)?$`)
 	// flagLabel matches the flag in "--email: invalid address".
 	flagLabel = regexp.MustCompile(`^--[a-z-]+: `)
+	// raftOp matches the operation in "raft: ready: no leader is known".
+	raftOp = regexp.MustCompile(`\braft: [a-z ]+: `)
 
 	advice = regexp.MustCompile(`^(?:` + adviceVerbs + `) `)
 	// commonStart matches a first word that is no name, and so can be capitalised.
@@ -85,7 +87,7 @@ func plainClause(clause, masked string) string {
 
 // PlainError returns an error as an English sentence that names no operation, command or flag.
 func PlainError(err error) string {
-	text := withoutShell(reword(err))
+	text := withoutShell(raftOp.ReplaceAllString(reword(err), ""))
 	switch {
 	case text == "":
 		return translate(english, keyOfKind(storage.KindOf(err)))

@@ -41,6 +41,7 @@ func TestErrorsAreWordedForPages(t *testing.T) {
 		{errors.New("this node is encrypted, and the backup would not be: give --plain"), "This node is encrypted, and the backup would not be"},
 		{errors.New("a backup cannot be read; if it is damaged, see 'trivet backup remove'"), "A backup cannot be read"},
 		{errors.New("that node is a member, but was not started with 'trivet start'"), "That node is a member"},
+		{errors.New("raft: ready: no leader is known"), "No leader is known"},
 		{errors.New("--as needs --database"), "That did not work."},
 		{errors.New("line 2: an alias; first run 'trivet alias remove a'\nline 3: empty"), "line 2: an alias\nline 3: empty"},
 	} {

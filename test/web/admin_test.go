@@ -201,6 +201,13 @@ func TestBrowserBackupsAndCertificate(t *testing.T) {
 	b.Do("once more", browser.Click(browser.Form("backup-now")+" button"))
 	n.Wait("backing up again", func() bool { return latest() != first }) // the last one of a day is kept
 	b.Shots("admin-backups")
+
+	n.Command(password, "account", "add", "late@"+domain, "--password-stdin")
+	b.Open("/admin/backups")
+	b.Send("backup-restore", "may be another person", "name", "late@"+domain)
+	b.Shots("admin-restore-refused")
+
+	b.Open("/admin/backups")
 	b.Do("a key", browser.Click(browser.Form("backup-key")+" button"))
 	b.Text("AGE-SECRET-KEY-")
 	b.Until(`document.querySelector("[name=recipients]").value.startsWith("age1")`)
