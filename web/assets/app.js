@@ -312,7 +312,7 @@ addEventListener("click", (e) => {
 
 addEventListener("submit", (e) => {
   const form = e.target, button = e.submitter, logout = form.matches('[action="/logout"]');
-  const ask = logout ? localStorage.unsent : button?.dataset.confirm ?? form.dataset.confirm;
+  const ask = logout && localStorage.unsent;
   if (e.defaultPrevented || methodOf(form) === "dialog") return;
   if (!enhanced && !logout) return void (queue && button?.dataset.queue && submitOrQueue(e));
   if (form.matches('[action="/theme"]')) form.back.value = location.pathname + location.search; // links have changed the page since it was loaded
@@ -321,7 +321,7 @@ addEventListener("submit", (e) => {
   if (!live && !mayLeave(form.matches("dialog [data-question]") ? questioned : form)) return e.preventDefault();
   if (logout) keepPagesOf(null); // whether or not the server hears of it
   // What cannot be taken back never waits.
-  const waits = isTyped(form) && !ask && !button?.matches(".danger, [data-queue]");
+  const waits = isTyped(form) && !button?.matches(".danger, [data-queue]");
   if (!live && !waits && banner.hidden) return;
   e.preventDefault();
   if (!live && !waits) return say(root.dataset.offline);
