@@ -247,7 +247,7 @@ func TestSettingsTextIsStoredWholeOrNotAtAll(t *testing.T) {
 		o.wantRows("SELECT name FROM domain", "example.org")
 	}
 
-	o.has(o.post("/admin/settings", apply+"[alias]\n'a@' = ['b@', 'abuse@first.example']\n'b@' = ['new@', 'kim@far.example']"), "200 OK")
+	o.has(o.post("/admin/settings", apply+"[database.ownerless]\n[alias]\n'a@' = ['b@', 'abuse@first.example']\n'b@' = ['new@', 'kim@far.example']"), "200 OK")
 	o.wantRows("SELECT address FROM alias_target JOIN alias ON id = alias_id WHERE target = 'b@'", "a@")
 }
 

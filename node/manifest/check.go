@@ -248,7 +248,8 @@ func (c *check) listSender(_ context.Context, in correctionpart.Sender) error {
 }
 
 func (c *check) createDatabase(ctx context.Context, in manage.NewDatabase) error {
-	_, err := c.store.CreateDatabaseIn(ctx, in.Dialect, in.Name, in.Owner, in.Quota)
+	owner := cmp.Or(in.Owner, "owner@example.org") // the operation chooses one, and any will do to check the rest
+	_, err := c.store.CreateDatabaseIn(ctx, in.Dialect, in.Name, owner, in.Quota)
 	return cmp.Or(refusal(err), c.need(anAccount, in.Owner))
 }
 
