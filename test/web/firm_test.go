@@ -353,7 +353,7 @@ func (b inBrowser) removeEntry(name, kind string) {
 	b.openAccount(name)
 	b.Unfold("[data-kind=" + kind + "]")
 	b.Do("remove the "+kind, browser.Click("[data-kind="+kind+"] button"))
-	b.Text("Are you sure?")
+	b.Text("Yes, do it")
 	b.confirm("The entry is removed")
 }
 
