@@ -3,6 +3,7 @@ package web
 import (
 	"fmt"
 	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -175,17 +176,66 @@ func TestBrowserParameterMayBeNamedLikeAProperty(t *testing.T) {
 	b.Until(`location.search.includes("method=credit") && !location.search.includes("_write")`)
 }
 
-// The second click comes while the edit is on its way, and must not send it again.
-func TestBrowserQuickClicksSaveACellOnce(t *testing.T) {
-	t.Parallel()
+func newTableEditor(t *testing.T) (*harness.Node, *browser.Browser) {
 	n, b := newAdminBrowser(t, "/admin")
 	n.Command("", "database", "add", "shop", "--owner", "admin@"+domain)
 	n.Command("", "sql", "-d", "shop", "-c", "CREATE TABLE t (id integer PRIMARY KEY, a text, b text); INSERT INTO t VALUES (1, 'a', 'b'), (2, 'c', 'd')")
+	b.SlowLink()
 	b.Open("/sql/shop?_write=1&sql=" + url.QueryEscape("SELECT * FROM t"))
+	return n, b
+}
+
+func TestBrowserKeysWaitForTheirCell(t *testing.T) {
+	t.Parallel()
+	n, b := newTableEditor(t)
+	b.Do("click", browser.Click(`.cell[value="id=1/a"]`))
+	b.TypeAhead("1250\r")
+	b.Until(`document.querySelector('.cell[value="id=1/a"]')?.textContent === "1250"`)
+	if got := string(n.Plain("sql", "-d", "shop", "-c", "SELECT a FROM t")); !strings.Contains(got, "1250") {
+		t.Errorf("the column has %s, want 1250", got)
+	}
+}
+
+// The second click comes while the edit is on its way, and must not send it again.
+func TestBrowserQuickClicksSaveACellOnce(t *testing.T) {
+	t.Parallel()
+	_, b := newTableEditor(t)
 	b.Do("edit", browser.Click(`.cell[value="id=1/a"]`), chromedp.WaitVisible(".editor [name=value]:focus"))
 	b.Press("new")
 	b.Do("click on two cells", chromedp.Evaluate[chromedp.Void](
 		`for (const place of ["id=1/b", "id=2/b"]) document.querySelector('.cell[value="' + place + '"]').click()`))
 	b.Until(`document.querySelector(".editor [name=value]")?.value === "d" && !document.querySelector(".notice.fail") &&
 		document.querySelector('.cell[value="id=1/a"]').textContent === "new"`)
+}
+
+// A form that a refresh puts elsewhere in the page keeps its recipients and its caret.
+func TestBrowserReplySurvivesItsConversation(t *testing.T) {
+	t.Parallel()
+	d := newMailDayOf(t, 1)
+	d.node.Put("admin", "INBOX", 0, "From: kim@far.example\nCc: cara@far.example\nSubject: Offer\nMessage-ID: <1@x>\n\nHello\n")
+	d.Open("/mail/search?q=offer")
+	d.holds(`$(".live")`)
+	d.TypeAhead("joaBetween us:")
+	d.holds(`$("#write [name=draft]").value`)
+	d.Do("remove Kim", browser.Click(`.recipient[data-address^="kim"] button + button`), browser.Click(".paper"),
+		chromedp.Evaluate[chromedp.Void](`getSelection().setPosition(document.createTreeWalker(document.querySelector(".paper"), 4).nextNode(), 8)`))
+
+	c := d.node.RawIMAP("admin")
+	defer c.Close()
+	c.Must("SELECT INBOX", `STORE 2 +FLAGS (\Deleted)`, "EXPUNGE")
+	d.holds(`!$(".letter")`)
+	d.TypeAhead("all")
+	d.writes("Between allus:")
+	d.holds(`[...document.querySelectorAll(".recipient")].map((chip) => chip.dataset.address).join() === "cara@far.example"`)
+}
+
+func TestBrowserUndoLeavesAReplyOpen(t *testing.T) {
+	t.Parallel()
+	d := newMailDayOf(t, 2)
+	d.TypeAhead("jorHalf")
+	d.writes("Half")
+	d.Do("trash the other row", chromedp.Evaluate[chromedp.Void](`document.querySelector('.mail:last-child [value="trash"]').click()`))
+	d.Follow("Undo")
+	d.holds(`document.querySelectorAll(".mail").length === 2 && $(".toast").textContent.includes("put back")`)
+	d.writes("Half")
 }

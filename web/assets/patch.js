@@ -145,6 +145,7 @@ export class Patch {
     const focused = /** @type {HTMLElement} */ (document.activeElement);
     const wasTyped = form && isTyped(form);
     const settle = this.rememberFields();
+    const restoreCaret = rememberCaret(focused);
 
     this.children(document.body, this.next.body);
     for (const [counterpart, staying] of this.staying) {
@@ -157,6 +158,7 @@ export class Patch {
     settle();
     if (refused && wasTyped) form.dataset.typed = ""; // its defaults are now what was typed
     this.focus(focused);
+    restoreCaret();
   }
 
   /** Returns a function that gives each field the server's value, unless its input is still wanted. */
@@ -293,6 +295,24 @@ export class Patch {
       to.setSelectionRange(from.selectionStart, from.selectionEnd);
     }
   }
+}
+
+/** Returns a function that puts the caret of an editor back, which moving it has lost. @param {HTMLElement} editor */
+function rememberCaret(editor) {
+  const selection = getSelection();
+  const { anchorNode, anchorOffset = 0, focusNode, focusOffset = 0 } = selection ?? {};
+  return () => {
+    const moved = selection?.anchorNode !== anchorNode || selection?.anchorOffset !== anchorOffset;
+    if (
+      moved &&
+      editor.isContentEditable &&
+      editor === document.activeElement &&
+      anchorNode &&
+      focusNode
+    ) {
+      selection?.setBaseAndExtent(anchorNode, anchorOffset, focusNode, focusOffset);
+    }
+  };
 }
 
 /** Returns the elements that may take the focus from one that has gone. @param {HTMLElement} gone */

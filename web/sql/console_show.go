@@ -309,7 +309,7 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 		}
 	}
 
-	return c.shell.Render(w, r, v, web.View{Title: p.Database, Page: c.page, Data: p, Status: status, App: true, Styles: []string{"sql.css"}, Modules: []string{"sql.js", "sql-rows.js", "sql-grid.js"}})
+	return c.shell.Render(w, r, v, web.View{Title: p.Database, Page: c.page, Data: p, Status: status, App: true, Styles: []string{"sql.css"}, Modules: []string{"sql.js", "sql-rows.js", "sql-type-ahead.js", "sql-grid.js"}})
 }
 
 // describe examines the query of a page, and the values typed for it.

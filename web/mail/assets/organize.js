@@ -181,8 +181,9 @@ async function undo(last = undoable.at(-1)) {
   const body = new URLSearchParams([["do", "undo"], ...names.map((name) => ["undo", name])]);
   const result = post(body);
   await announce(result);
-  if (latest !== result || !(await reload())) return false;
-  if (rowOf(last.id)) moveTo(rowOf(last.id), last.reading || position.reading);
+  const writing = !!$("#write"); // the form stays, and a refresh brings the row back
+  if (latest !== result || !(writing || (await reload()))) return false;
+  if (!writing && rowOf(last.id)) moveTo(rowOf(last.id), last.reading || position.reading);
   const earlier = undoable.at(-1);
   const done = await earlier?.result.catch(() => undefined);
   if (earlier && done?.undo) offerUndo(earlier, done.text);

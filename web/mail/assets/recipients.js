@@ -96,6 +96,7 @@ class AddressField extends HTMLElement {
 
   connectedCallback() {
     const { input } = this;
+    if (this.contains(this.summary)) return; // its form has only moved within the page
     input.removeAttribute("list");
     input.placeholder = " "; // lets the style sheet tell whether it is empty
     this.append(this.suggestions.list, this.announcer, this.summary);
