@@ -46,7 +46,7 @@ func (u *User) schedule(t *transaction, at placed, after *calendar.Calendar, con
 			return err // a copy of the delegate's own event
 		}
 		t.organizeFor(owner, u.Account, after)
-	case after != nil && cond.ScheduleTag != "" && cond.ScheduleTag != at.ETag:
+	case before != nil && cond.restores, cond.ScheduleTag != "" && cond.ScheduleTag != at.ETag:
 		if t.KeepAnswers(before, after, owner.Address) != nil {
 			return refuse(storage.KindExists, ErrChanged, "load it again")
 		}

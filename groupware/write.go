@@ -18,6 +18,8 @@ type Condition struct {
 	ScheduleTag string
 	// NoReply deletes an invitation without declining it.
 	NoReply bool
+
+	restores bool // see [Edit.Restores]
 }
 
 // IfMatch returns a condition that requires etag or, if etag is empty, that the object does not
@@ -86,6 +88,8 @@ type Edit struct {
 	ETag string // the ETag when the object was read; empty for a new object
 	Data []byte // nil deletes the object
 	To   *Place // where the saved object moves, as with [User.Move]; nil if it stays
+	// Restores marks Data as an earlier version. It takes over the answers that other attendees have given since.
+	Restores bool
 }
 
 // PutAll atomically saves and deletes several objects with different UIDs, such as the two halves
@@ -112,7 +116,7 @@ func (u *User) edit(t *transaction, id int64, e Edit) error {
 		return u.saveElsewhere(t, at, e.Data, *e.To)
 	}
 
-	_, err = u.save(t, at, e.Data, Condition{})
+	_, err = u.save(t, at, e.Data, Condition{restores: e.Restores})
 	return err
 }
 
@@ -283,14 +287,14 @@ func (u *User) Former(ctx context.Context, id int64, name, etag string) (Object,
 	return Object{}, notFound("former version")
 }
 
-// Revert restores an earlier version by saving it with [User.Put].
+// Revert restores an earlier version by saving it with [User.Put]. Other attendees keep their present answers.
 func (u *User) Revert(ctx context.Context, id, version int64) error {
 	if _, err := u.need(ctx, id, collection.Own); err != nil {
 		return err
 	}
 	name, data, err := u.store.Version(ctx, id, version)
 	if err == nil {
-		_, err = u.Put(ctx, id, name, data, Condition{})
+		_, err = u.Put(ctx, id, name, data, Condition{restores: true})
 	}
 	return err
 }

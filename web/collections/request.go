@@ -47,12 +47,14 @@ type Request struct {
 	Writer      http.ResponseWriter
 	User        *groupware.User
 	Collections []Shown // collections that the visitor may read, their own first
+
+	service *groupware.Service
 }
 
 // Handler returns a web handler that calls h with the visitor's collections of the given kinds.
 func Handler(s *groupware.Service, h func(*Request) error, kinds ...collection.Kind) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-		q := &Request{Request: r, Visit: v, Writer: w, User: s.For(v.Account)}
+		q := &Request{Request: r, Visit: v, Writer: w, User: s.For(v.Account), service: s}
 		if err := q.list(kinds); err != nil {
 			return err
 		}

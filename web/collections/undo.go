@@ -72,8 +72,24 @@ func (q *Request) readStep(in int64, text string) (s Step, err error) {
 	if s.Present, err = q.User.Object(q.Context(), in, name); err != nil && !IsMissing(err) {
 		return s, err
 	}
-	s.Outdated = s.Present.ScheduleTag != after
+	if s.Outdated = s.Present.ScheduleTag != after; !s.Outdated && s.Present.ETag != after {
+		s.Outdated, err = q.isInvitation(in, s.Present)
+		return s, err
+	}
 	return s, nil
+}
+
+// isInvitation reports whether an event is a guest's copy. An organizer's event changes under the same schedule tag only
+// by answers, which Undo keeps. A guest's copy also changes so when the organizer invites somebody else, for example.
+func (q *Request) isInvitation(in int64, o groupware.Object) (bool, error) {
+	c, err := q.User.Collection(q.Context(), in)
+	event := groupware.Parsed(o)
+	if err != nil || event == nil {
+		return false, err
+	}
+
+	role, err := q.service.Roles(q.Context())(c, event.Main())
+	return role.Guest, err
 }
 
 // OfferedUndo returns the action that has led to the page, or nil if there is none that can be undone.
@@ -85,14 +101,14 @@ func (q *Request) OfferedUndo() *Undo {
 	return u
 }
 
-// Revert restores all objects of an action, or none.
+// Revert restores all objects of an action, or none. Answers to a meeting that have come in since are kept.
 func (q *Request) Revert(u *Undo) error {
 	var edits []groupware.Edit
 	for _, s := range u.Steps {
 		if s.Outdated {
 			return errTooLate
 		}
-		edits = append(edits, groupware.Edit{Name: s.Former.Name, ETag: s.Present.ETag, Data: s.Former.Data})
+		edits = append(edits, groupware.Edit{Name: s.Former.Name, ETag: s.Present.ETag, Data: s.Former.Data, Restores: true})
 	}
 	return q.User.PutAll(q.Context(), u.in, edits)
 }
