@@ -124,7 +124,31 @@ func (u *User) Locate(ctx context.Context, content int64) (Ref, error) {
 	if err != nil {
 		return Ref{}, err
 	}
-	for _, b := range all {
+	return u.locateIn(ctx, all, content)
+}
+
+// Follow returns the message that was at a place, wherever it is now. content is the id of its content, or 0 if that
+// is unknown. A message for info@ and bob@ is one content, so the mailboxes of its former owner are searched first.
+func (u *User) Follow(ctx context.Context, ref Ref, content int64) (Message, error) {
+	if m, err := u.Message(ctx, ref); !isNotFound(err) || content == 0 {
+		return m, err
+	}
+
+	all, err := u.Mailboxes(ctx)
+	if err != nil {
+		return Message{}, err
+	}
+	owner := all.ByID(ref.Mailbox).AccountID
+	owners := slices.DeleteFunc(slices.Clone(all), func(b Mailbox) bool { return b.AccountID != owner })
+
+	if ref, err = u.locateIn(ctx, slices.Concat(owners, all), content); err != nil {
+		return Message{}, err
+	}
+	return u.Message(ctx, ref)
+}
+
+func (u *User) locateIn(ctx context.Context, mailboxes Mailboxes, content int64) (Ref, error) {
+	for _, b := range mailboxes {
 		uids, err := u.store.LocateMessages(ctx, b.ID, []int64{content})
 		if err != nil {
 			return Ref{}, err

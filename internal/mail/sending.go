@@ -159,17 +159,38 @@ func (d *dispatch) file(ctx context.Context) error {
 			s.log.Warn("cannot copy a delegate's message to Sent", "account", d.sentAs, "error", err)
 		}
 	}
-	if _, err := s.move(ctx, draft, sent); err != nil || d.entry.SourceUID == 0 {
+	source, err := d.source(ctx)
+	if ignoreNotFound(err) != nil {
+		s.log.Warn("cannot find the message that a sent one answers", "account", author, "error", err)
+	}
+	if _, err := s.move(ctx, draft, sent); err != nil || source == (Ref{}) {
 		return err
 	}
-	if err = d.markSource(ctx); errors.Is(err, ErrDenied) {
+	if err = d.markSource(ctx, source.Selection()); errors.Is(err, ErrDenied) {
 		return nil
 	}
 	return ignoreNotFound(err)
 }
 
-func (d *dispatch) markSource(ctx context.Context) error {
-	source := Ref{d.entry.SourceMailbox, d.entry.SourceUID}.Selection()
+// source returns the message that the draft answers or forwards, if any. People often archive it while the draft waits.
+// The entry has only its former place, so it is then looked for in the draft's thread.
+func (d *dispatch) source(ctx context.Context) (Ref, error) {
+	u, ref := d.author, Ref{d.entry.SourceMailbox, d.entry.SourceUID}
+	if ref.UID == 0 {
+		return Ref{}, nil
+	}
+	if _, err := u.Message(ctx, ref); !isNotFound(err) {
+		return ref, err
+	}
+
+	draft, err := u.Message(ctx, d.draft())
+	if err != nil {
+		return Ref{}, err
+	}
+	return u.parentIn(ctx, ref.Mailbox, draft)
+}
+
+func (d *dispatch) markSource(ctx context.Context, source Selection) error {
 	mark := Mark(d.entry.SourceFlag)
 	change := AddFlags(0, string(mark))
 	switch {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"trivet/internal/mail/mailindex"
 	"trivet/storage"
@@ -47,6 +48,32 @@ func (u *User) Threads(ctx context.Context, refs ...Ref) (map[Ref][]Ref, error) 
 		}
 	}
 	return threads, nil
+}
+
+// parentIn finds the message that a draft answers or forwards, among the mail of a mailbox's owner.
+func (u *User) parentIn(ctx context.Context, mailboxID int64, draft Message) (Ref, error) {
+	visible, err := u.Mailboxes(ctx)
+	home := visible.ByID(mailboxID)
+	if err != nil || home.ID == 0 {
+		return Ref{}, cmp.Or(err, error(ErrNoMailbox))
+	}
+
+	entries, err := u.service.threadEntries(ctx, threadScope(visible, home), []string{draft.ThreadID()})
+	if err != nil {
+		return Ref{}, err
+	}
+	thread, err := u.service.messages(ctx, withoutCopies(entries[draft.ThreadID()], home.ID))
+	if err != nil {
+		return Ref{}, err
+	}
+
+	references := draft.Thread.References
+	parent := cmp.Or(draft.ParseEnvelope().InReplyTo, references[strings.LastIndexByte(references, ' ')+1:])
+	i := slices.IndexFunc(thread, func(m Message) bool { return m.ParseEnvelope().MessageID == parent })
+	if i < 0 || parent == "" {
+		return Ref{}, ErrNoMessage
+	}
+	return thread[i].Ref(), nil
 }
 
 func threadScope(visible Mailboxes, home Mailbox) mailindex.Scope {

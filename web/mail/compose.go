@@ -68,9 +68,10 @@ func (c *composeForm) parameters() url.Values {
 	return url.Values{"draft": {c.Draft()}, "id": {c.ID}, "source": {c.Source}, "back": {c.Back}}
 }
 
-// Key identifies the form, which is not replaced by another with the same key.
+// Key identifies the form, which is not replaced by another with the same key. It stays when the source is moved.
 func (c *composeForm) Key() string {
-	return "write" + cmp.Or(c.Draft(), c.Source+c.To+c.Cc) + c.addedCc
+	_, unplaced, _ := strings.Cut(c.Source, ":")
+	return "write" + cmp.Or(c.Draft(), unplaced+c.To+c.Cc) + c.addedCc
 }
 
 // addressField is the data for the template of To, Cc or Bcc.
@@ -99,26 +100,6 @@ func (m *composer) roomForFiles() int64 { return m.mail.MaxMessageSize() / 100 *
 
 // ShowCopies reports whether Cc and Bcc are visible from the start.
 func (c *composeForm) ShowCopies() bool { return c.Cc != "" || c.Bcc != "" }
-
-// sourceName names the message that a draft answers or forwards, and the mark that it will get.
-func sourceName(ref service.Ref, mark service.Mark) string {
-	return refName(ref) + ":" + string(mark)
-}
-
-// parseSource parses what sourceName returns. Its results are zero for anything else.
-func parseSource(name string) (service.Ref, service.Mark) {
-	message, mark, _ := strings.Cut(name, ":")
-	return parseRef(message), service.Mark(mark)
-}
-
-// sourceOf returns the sourceName of an entry of the outbox, or "".
-func sourceOf(o storage.Outgoing) string {
-	if o.SourceUID == 0 {
-		return ""
-	}
-	return sourceName(service.Ref{Mailbox: o.SourceMailbox, UID: o.SourceUID},
-		service.Mark(o.SourceFlag))
-}
 
 func draftPath(ref service.Ref, source string) string {
 	path := "/mail/compose?draft=" + refName(ref)
@@ -186,10 +167,11 @@ func (m *composer) editDraft(w http.ResponseWriter, r *http.Request, v *web.Visi
 	}
 	defer d.close()
 	c, ref := &composeForm{draft: d, Source: q.Get("source"), Back: q.Get("back")}, d.stored
-	if c.Source == "" {
-		if c.Source, err = d.findSource(ctx, u); err != nil {
-			return err
-		}
+	if _, err = c.followSource(ctx, u); isNotFound(err) {
+		c.Source, err = d.findSource(ctx, u)
+	}
+	if err != nil {
+		return err
 	}
 	outbox, err := u.Outbox(ctx, ref.Mailbox)
 	if err != nil {

@@ -157,6 +157,10 @@ func (m *composer) readForm(r *http.Request, v *web.Visit) (*postedDraft, error)
 
 // addParts adds what the form's text fields do not hold: the quotation and the attachments.
 func (m *composer) addParts(r *http.Request, v *web.Visit, d *postedDraft) (err error) {
+	if _, err := d.followSource(r.Context(), m.user(v)); err != nil && !isNotFound(err) {
+		return err
+	}
+
 	if r.PostFormValue("draft") != "" {
 		err = d.addStored(r, m.user(v))
 	}

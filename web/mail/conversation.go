@@ -90,12 +90,12 @@ func (c *conversation) Collapsed() bool {
 
 // showConversation shows the thread of a message beside a list.
 func (m *reader) showConversation(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	requested, err := m.user(v).Message(r.Context(), requestedMessage(r))
-	if isNotFound(err) && r.URL.Query().Has("m") {
-		return m.redirectToMoved(w, r, v)
-	}
+	requested, err := m.user(v).Follow(r.Context(), requestedMessage(r), parseID(r.URL.Query().Get("m")))
 	if err != nil {
 		return err
+	}
+	if requested.Ref() != requestedMessage(r) {
+		return redirect(w, r, movedPath(r.URL, &requested))
 	}
 	p, err := m.pageWithList(r, v, requested.Ref())
 	if err != nil {
@@ -119,18 +119,12 @@ func askedByPerson(r *http.Request) bool {
 	return r.Method == http.MethodGet && r.Header.Get("Purpose") == "" && r.Header.Get("Sec-Purpose") == ""
 }
 
-// redirectToMoved redirects from an outdated permalink to the message's current place. A list that
-// spans folders stays beside it.
-func (m *reader) redirectToMoved(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	content := parseID(r.URL.Query().Get("m"))
-	ref, err := m.user(v).Locate(r.Context(), content)
-	if err != nil {
-		return err
+// movedPath returns an outdated permalink with the message's current place. A list that spans folders stays beside it.
+func movedPath(outdated *url.URL, m *service.Message) string {
+	if strings.HasPrefix(outdated.Path, "/mail/b/") {
+		return permalink(m.Ref(), m.MessageID)
 	}
-	if strings.HasPrefix(r.URL.Path, "/mail/b/") {
-		return redirect(w, r, permalink(ref, content))
-	}
-	return redirect(w, r, path.Join(r.URL.Path, "../..", refPath(ref))+"?"+r.URL.RawQuery)
+	return path.Join(outdated.Path, "../..", refPath(m.Ref())) + "?" + outdated.RawQuery
 }
 
 func (m *reader) readConversation(
@@ -209,7 +203,7 @@ func (c *conversation) addDrafts(messages []service.Message, replies map[string]
 	for _, m := range messages {
 		if d := replies[m.ParseEnvelope().MessageID]; d != nil && !linked[d] {
 			linked[d] = true
-			path := withParameters(draftPath(d.Ref(), sourceName(m.Ref(), service.MarkAnswered)),
+			path := withParameters(draftPath(d.Ref(), sourceName(&m, service.MarkAnswered)),
 				url.Values{"id": {d.ParseEnvelope().MessageID}, "back": {c.Here}})
 			c.Drafts = append(c.Drafts, draftLink{path, d.Preview, d.InternalDate})
 		}

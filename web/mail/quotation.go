@@ -110,23 +110,17 @@ func (m *composer) quoteBody(
 }
 
 // addQuotation quotes the source of a draft that has no stored version, and adds the files that a forward
-// carries. If the source has been moved, it is found by the id of its content.
+// carries.
 func (m *composer) addQuotation(ctx context.Context, v *web.Visit, d *postedDraft) error {
-	u := m.user(v)
 	ref, mark := parseSource(d.Source)
-	original, err := openForEditing(ctx, u, ref)
-	if isNotFound(err) {
-		if ref, err = u.Locate(ctx, d.Quoted); err == nil {
-			original, err = openForEditing(ctx, u, ref)
-		}
-	}
+	original, err := openForEditing(ctx, m.user(v), ref)
 	if d.unquoted = isNotFound(err); d.unquoted {
 		return nil
 	} else if err != nil {
 		return err
 	}
 
-	d.source, d.Source = original, sourceName(ref, mark)
+	d.source = original
 	body := draftBody{Files: make([]draftFile, 1)}
 	if d.Carried == carriedMessage {
 		body.Files[0], err = attachedMessage(original)

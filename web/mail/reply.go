@@ -12,18 +12,24 @@ import (
 	"trivet/web/mail/internal/quotation"
 )
 
-// responseForm opens a message, and begins the form that answers or forwards it. The caller must
-// close the form.
+// responseForm opens a message, and begins the form that answers or forwards it. The parameter "m" finds
+// it after a move. The caller must close the form.
 func (m *composer) responseForm(
 	r *http.Request, v *web.Visit, parameter string, mark service.Mark,
 ) (*composeForm, *service.Content, error) {
-	original, err := openForEditing(r.Context(), m.user(v), parseRef(r.URL.Query().Get(parameter)))
+	ctx, u, q := r.Context(), m.user(v), r.URL.Query()
+	found, err := u.Follow(ctx, parseRef(q.Get(parameter)), parseID(q.Get("m")))
+	if err != nil {
+		return nil, nil, err
+	}
+
+	original, err := openForEditing(ctx, u, found.Ref())
 	if err != nil {
 		return nil, nil, err
 	}
 	d := &draft{References: original.ReplyReferences(), source: original}
-	return &composeForm{draft: d, Source: sourceName(original.Ref(), mark),
-		Quoted: original.MessageID, Back: r.URL.Query().Get("back")}, original, nil
+	return &composeForm{draft: d, Source: sourceName(&found, mark),
+		Quoted: original.MessageID, Back: q.Get("back")}, original, nil
 }
 
 // replyForm begins a reply (RFC 5322 section 3.6.4). With all=1 it goes to all recipients.

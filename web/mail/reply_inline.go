@@ -17,22 +17,42 @@ var conversationPattern = regexp.MustCompile(`^/mail/(?:b|all|starred|search)/(\
 
 // locate sets the form's Back to the conversation that the draft belongs to, and returns the message
 // in that path. It prefers the path that the user came from. Without a conversation, it returns nil
-// and sets Back to the start page.
+// and sets Back to the start page. Both Back and Source follow their messages if those were moved.
 func (c *composeForm) locate(ctx context.Context, u *service.User) (*service.Message, error) {
-	source, _ := parseSource(c.Source)
-	for _, path := range []string{localBack(c.Back), messagePath(source)} {
-		match := conversationPattern.FindStringSubmatch(path)
-		if match == nil {
-			continue
-		}
-		if m, err := u.Message(ctx, parseRef(match[1]+"."+match[2])); !isNotFound(err) {
-			c.Back = path
-			return &m, err
-		}
+	source, err := c.followSource(ctx, u)
+	if err != nil && !isNotFound(err) {
+		return nil, err
 	}
+	if m, err := c.followBack(ctx, u); !isNotFound(err) {
+		return m, err
+	}
+	if source != nil {
+		c.Back = permalink(source.Ref(), source.MessageID)
+		return source, nil
+	}
+
 	all, err := u.Mailboxes(ctx)
 	c.Back = folderPath(all.ByUse(u.Account.ID, service.UseInbox).ID)
 	return nil, err
+}
+
+// followBack returns the message whose conversation Back names, and gives Back its present place.
+func (c *composeForm) followBack(ctx context.Context, u *service.User) (*service.Message, error) {
+	match := conversationPattern.FindStringSubmatch(localBack(c.Back))
+	back, err := url.Parse(c.Back)
+	if match == nil || err != nil {
+		return nil, service.ErrNoMessage
+	}
+
+	ref := parseRef(match[1] + "." + match[2])
+	m, err := u.Follow(ctx, ref, parseID(back.Query().Get("m")))
+	if err != nil {
+		return nil, err
+	}
+	if m.Ref() != ref {
+		c.Back = movedPath(back, &m)
+	}
+	return &m, nil
 }
 
 // pageAround returns the page for a form: that of its conversation, if it has one.
@@ -97,7 +117,7 @@ func (d *draft) findSource(ctx context.Context, u *service.User) (string, error)
 	messages, err := u.Messages(ctx, newestWith(threads[d.stored], MaxThread, d.stored))
 	for _, m := range messages {
 		if m.ParseEnvelope().MessageID == id {
-			return sourceName(m.Ref(), mark), err
+			return sourceName(&m, mark), err
 		}
 	}
 	return "", err
