@@ -40,8 +40,8 @@ func (c *Console) access(w http.ResponseWriter, r *http.Request, v *web.Visit) (
 
 	view := web.View{Title: "sql.access", Page: c.sharing, Data: &p}
 	if r.Method == http.MethodPost {
-		p.Form = storage.DatabaseGrant{Address: strings.TrimSpace(r.PostFormValue("address")), Privilege: r.PostFormValue("privilege")}
-		view.Refusal = c.grant(r.Context(), v, &p)
+		p.Form = storage.DatabaseGrant{Address: web.Address(r.PostFormValue("address")), Privilege: r.PostFormValue("privilege")}
+		view.Refusal = c.grant(r.Context(), v, &p, r.PostForm["undoes"])
 	}
 
 	if view.Refusal != nil {
@@ -58,8 +58,8 @@ func (c *Console) access(w http.ResponseWriter, r *http.Request, v *web.Visit) (
 	return c.shell.Render(w, r, v, view)
 }
 
-// grant stores the form of a page, and updates the page.
-func (c *Console) grant(ctx context.Context, v *web.Visit, p *accessPage) error {
+// grant stores the form of a page, and updates the page. For an Undo, undoes has the privilege that it takes back.
+func (c *Console) grant(ctx context.Context, v *web.Visit, p *accessPage, undoes []string) error {
 	local, domain, err := storage.CanonicalAddress(p.Form.Address)
 	if err != nil {
 		return web.Refusal(storage.KindInvalid, "sql.access-unknown", p.Form.Address)
@@ -71,6 +71,10 @@ func (c *Console) grant(ctx context.Context, v *web.Visit, p *accessPage) error 
 	}
 	if i := slices.IndexFunc(p.Grants, func(g storage.DatabaseGrant) bool { return g.Address == wanted.Address }); i >= 0 {
 		p.Former = p.Grants[i].Privilege
+	}
+	if undoes != nil && undoes[0] != p.Former {
+		p.Form = storage.DatabaseGrant{}
+		return web.Refusal(storage.KindExists, "sql.access-changed", wanted.Address)
 	}
 
 	after, err := c.store.GrantDatabase(ctx, p.Name, wanted.Address, wanted.Privilege)

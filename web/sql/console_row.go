@@ -68,6 +68,9 @@ func (c *Console) editRow(w http.ResponseWriter, r *http.Request, v *web.Visit) 
 	}
 	if refusal != nil {
 		p.refuse(v, refusal, row.inserting)
+		if rule := row.brokenRule(ctx, refusal); rule != "" {
+			p.Refusal += ". " + v.T("sql.check-rule", rule)
+		}
 	}
 	return c.showResult(ctx, w, r, v, e, p)
 }

@@ -175,6 +175,33 @@ func TestOwnerSharesDatabase(t *testing.T) {
 	}
 }
 
+func TestUndoOfSharingRefusesAGrantThatHasChanged(t *testing.T) {
+	ann := newConsoleFixture(t).as("ann")
+	bob := ann.as("bob")
+	raised := ann.open("/sql/shop/access", nil).Type("address", "bob@example.org", "privilege", "own").Click("Share")
+	bob.open("/sql/shop/access", nil).Click("Stop sharing: bob@example.org")
+	raised.Click("Undo").Says("nothing was undone", "!>Undo<")
+	bob.get("/sql/shop", http.StatusNotFound)
+
+	share := func(privilege string) *formtest.Page {
+		return ann.open("/sql/shop/access", nil).Type("address", "Bob T <Bob@example.org>", "privilege", privilege).Click("Share")
+	}
+	ended := share("own").Click("Stop sharing: bob@example.org")
+	share("read")
+	ended.Click("Undo").Says("nothing was undone")
+	bob.lacks(bob.get("/sql/shop", http.StatusOK), "Write mode")
+}
+
+func TestRefusedCellNamesTheRule(t *testing.T) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
+		ann.exec(`CREATE TABLE gift (id integer PRIMARY KEY, fee integer CONSTRAINT fair CHECK (fee < 7));
+			CREATE TABLE member (id integer PRIMARY KEY, fee integer CHECK (fee >= 0), CONSTRAINT fair CHECK ((fee + 1) < 500));
+			INSERT INTO member VALUES (1, 20)`)
+		ann.editTable("member").Click("20").Type("value", "-5").Click("save-cell").Says("fee >= 0")
+		ann.editTable("member").Click("20").Type("value", "900").Click("save-cell").Says("The rule is", "1) < 500", "!< 7")
+	})
+}
+
 func TestChartStaysOnTheDashboard(t *testing.T) {
 	ann := newConsoleFixture(t).as("ann")
 	p := ann.open("/sql/shop", url.Values{"sql": {"SELECT name, price FROM item LIMIT 3"}, "_view": {"chart"}})
