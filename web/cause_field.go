@@ -104,6 +104,7 @@ var causingFields = map[string]string{
 	"cause.name-taken":            "name label",
 	"cause.no-account":            "account owner address",
 	"cause.no-colleague":          "colleague colleagues",
+	"cause.no-mail":               "targets",
 	"cause.no-folder":             "folder mailbox",
 	"cause.no-header":             "csv",
 	"cause.no-table":              "tables",

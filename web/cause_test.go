@@ -54,6 +54,7 @@ func TestPartialTranslationKeepsEnglishText(t *testing.T) {
 		{"after 3 changes, add alias: the address is in use", "vergeben", true},
 		{"line 7: use the form user@domain", "name@domain", true},
 		{"line 7: expected '=' after key", "Zeile 7", true},
+		{"forward bob@example.org: nobody@example.org takes no mail; choose another address", "nobody@example.org nimmt keine", false},
 		{"env.DB is built in; choose another name", "fest eingebaut", false},
 		{"an account can have at most 100 tokens", "Grenze von 100", true},
 		{noUnit.Error(), "keine Dauer", false},

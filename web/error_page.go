@@ -17,7 +17,19 @@ type problem struct {
 	Detail string
 	Node   string // the error in English, if Detail is only a generic text
 	Login  bool   // the session has ended
+	Link   *linkedError
 }
+
+// linkedError is an error whose page links to where the visitor can go on.
+type linkedError struct {
+	error
+	Path, Label string
+}
+
+func (e *linkedError) Unwrap() error { return e.error }
+
+// WithLink adds a link to the page of an error. label is a key of the catalogue.
+func WithLink(err error, path, label string) error { return &linkedError{err, path, label} }
 
 // errorKinds maps each kind of storage error to an HTTP status and to the catalogue key "wrong.WORD".
 var errorKinds = map[storage.Kind]struct {
@@ -98,6 +110,7 @@ func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error
 		s.log.Error("web page failed", "path", r.URL.Path, "error", err)
 	}
 
+	p.Link, _ = errors.AsType[*linkedError](err)
 	p.Text = v.T(cmp.Or(statusTexts[status], "problem.refused"))
 	if statusTexts[status] != "" && p.Detail == v.T(keyOfKind(storage.KindOf(err))) {
 		p.Detail = "" // Text already describes the kind

@@ -12,8 +12,8 @@ import (
 var entryActions = map[string]action{
 	"entry-remove": {op: "account.entry.remove", subject: by("address"), scoped: true, input: removedEntry, sure: "admin.sure", asksOf: "name"},
 	"access-add": {op: "account.access.add", subject: by("address"), scoped: true, input: func(c *call, f form) (any, error) {
-		in := object{"address": f.text("address"), "colleague": f.text("colleague"), "level": f.text("level")}
-		return in, c.mayName(f.text("colleague"))
+		in := object{"address": f.text("address"), "colleague": f.address("colleague"), "level": f.text("level")}
+		return in, c.mayName(f.address("colleague"))
 	}},
 	"account-offboard": {op: "account.offboard", subject: by("address"), scoped: true, sure: "offboard.sure", show: true, input: departure},
 }
@@ -145,7 +145,7 @@ func removedEntry(c *call, f form) (any, error) {
 // departure builds the input of account.offboard. It refuses a leaver with an entry that the visitor may
 // not end: skipping that would forward the mail of another domain's group to the successor.
 func departure(c *call, f form) (any, error) {
-	if err := c.mayName(f.text("successor")); err != nil {
+	if err := c.mayName(f.address("successor")); err != nil {
 		return nil, err
 	}
 
@@ -157,6 +157,6 @@ func departure(c *call, f form) (any, error) {
 		return nil, web.Refusal(storage.KindDenied, "offboard.beyond")
 	}
 
-	return object{"address": f.text("address"), "successor": f.text("successor"), "reply": f.text("reply"),
+	return object{"address": f.text("address"), "successor": f.address("successor"), "reply": f.text("reply"),
 		"no_forward": !f.on("forward"), "no_access": !f.on("access")}, nil
 }

@@ -76,7 +76,7 @@ func (c *call) newAccount(f form) (storage.NewAccount, error) {
 	switch invited := f.text("do") == "account-add-invite"; {
 	case f.on("admin") && !c.scope.all:
 		err = denied()
-	case invited && f.Get("password") != "", !invited && f.text("invite_to") != "":
+	case invited && f.Get("password") != "", !invited && f.address("invite_to") != "":
 		err = invalid("invite.either")
 	}
 	return storage.NewAccount{Address: f.text("address"), Name: f.text("name"), Admin: f.on("admin"), Service: f.on("service"), QuotaBytes: quota}, err
@@ -88,16 +88,16 @@ func invitedAccount(c *call, f form) (any, error) {
 		storage.NewAccount
 		Invite bool   `json:"invite"`
 		To     string `json:"invite_to"`
-	}{account, true, f.text("invite_to")}, err
+	}{account, true, f.address("invite_to")}, err
 }
 
 func sharedMailbox(c *call, f form) (any, error) {
-	for _, colleague := range f.list("colleagues") {
+	for _, colleague := range f.addresses("colleagues") {
 		if err := c.mayName(colleague); err != nil {
 			return nil, err
 		}
 	}
-	return object{"address": f.text("address"), "name": f.text("name"), "colleagues": f.list("colleagues"), "level": f.text("level")}, nil
+	return object{"address": f.text("address"), "name": f.text("name"), "colleagues": f.addresses("colleagues"), "level": f.text("level")}, nil
 }
 
 // changedAccount builds the input that changes one field of an existing account.

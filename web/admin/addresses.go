@@ -19,18 +19,18 @@ var addressActions = map[string]action{
 	"group-set":    {op: "group.set", subject: by("address"), scoped: true, input: changedGroup},
 	"group-remove": {op: "group.remove", subject: by("address"), scoped: true, input: named("address"), sure: "admin.sure", gone: "/admin/addresses"},
 	"forward-set": {op: "forward.set", subject: by("address"), scoped: true, input: func(_ *call, f form) (any, error) {
-		return storage.Forward{Address: f.text("address"), Targets: f.list("targets"), Keep: f.on("keep")}, nil
+		return storage.Forward{Address: f.text("address"), Targets: f.addresses("targets"), Keep: f.on("keep")}, nil
 	}},
 }
 
 func changedAlias(_ *call, f form) (any, error) {
-	return object{"address": f.text("address"), "targets": f.list("targets")}, nil
+	return object{"address": f.text("address"), "targets": f.addresses("targets")}, nil
 }
 
 // changedGroup builds a group from a form. Its owner, who receives bounces, defaults to the
 // domain's postmaster.
 func changedGroup(c *call, f form) (any, error) {
-	g := storage.Group{Address: f.text("address"), Name: f.text("name"), Owner: f.text("owner"), SendAs: f.on("send_as"), Members: f.list("members"), Listed: f.list("listed")}
+	g := storage.Group{Address: f.text("address"), Name: f.text("name"), Owner: f.address("owner"), SendAs: f.on("send_as"), Members: f.addresses("members"), Listed: f.addresses("listed")}
 	if g.Owner == "" {
 		g.Owner = "postmaster" + g.Address[max(strings.LastIndexByte(g.Address, '@'), 0):]
 	}

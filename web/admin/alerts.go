@@ -11,7 +11,7 @@ import (
 var alertActions = map[string]action{
 	"alert-test": {op: "alert.test", input: texts()},
 	"alert-set": {op: "alert.set", input: func(_ *call, f form) (any, error) {
-		in := object{"mail": append([]string{}, f.list("mail")...), "push": f.on("push"),
+		in := object{"mail": append([]string{}, f.addresses("mail")...), "push": f.on("push"),
 			"mute": append([]string{}, f.list("mute")...), "ntp": f.text("ntp"),
 			"every": f.text("every"), "administrators": f.on("administrators")}
 		if f.text("webhook") != "" || f.on("no_webhook") { // the page never shows the stored URL, so empty keeps it

@@ -12,7 +12,7 @@ import (
 var databaseActions = map[string]action{
 	"database-create": {op: "database.create", input: func(_ *call, f form) (any, error) {
 		quota, err := f.sizeInBytes("quota")
-		return object{"name": f.text("name"), "owner": f.text("owner"), "quota_bytes": quota,
+		return object{"name": f.text("name"), "owner": f.address("owner"), "quota_bytes": quota,
 			"dialect": f.text("dialect")}, err
 	}},
 	"database-convert": {op: "database.convert", show: true, input: func(_ *call, f form) (any, error) {

@@ -51,6 +51,10 @@ func (f form) list(name string) []string {
 	return strings.FieldsFunc(f.Get(name), func(r rune) bool { return strings.ContainsRune(" ,;\r\n\t", r) })
 }
 
+// address and addresses take addresses as people paste them, with names.
+func (f form) address(name string) string     { return web.Address(f.Get(name)) }
+func (f form) addresses(name string) []string { return web.Addresses(f.Get(name)) }
+
 func (f form) on(name string) bool { return f.Get(name) != "" }
 
 // omitUnchanged deletes from in the fields that are absent from the form or set to "unchanged".

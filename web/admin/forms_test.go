@@ -48,3 +48,26 @@ func TestAliasOfAnotherDomainStopsARemoval(t *testing.T) {
 		t.Errorf("got %d and the removal %q, want 403, none, and a page that does not name the alias", status, b.last("account.remove"))
 	}
 }
+
+func TestAddressesAreTakenAsPasted(t *testing.T) {
+	const pasted = "Bob Tanaka <Bob@example.org>\r\n\"Bauer, Ann\" <ann@example.org>; nell@example.org"
+	for _, form := range [][]string{
+		{"/admin/accounts", "do", "account-add-shared", "colleagues", pasted, "level", "edit"},
+		{"/admin/addresses", "do", "alias-add", "targets", pasted},
+	} {
+		b := newBench(t)
+		b.as("root@example.org").post(form[0], append(form[1:], "address", "info@example.org")...)
+		if got, want := strings.Join(*b.asked, "\n"), `["Bob@example.org","ann@example.org","nell@example.org"]`; !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", form[2], got, want)
+		}
+	}
+}
+
+func TestAccountWithoutPasswordIsNotAskedForOne(t *testing.T) {
+	b := newBench(t)
+	b.answers["factor.list"], b.answers["account.show"] = `{}`, `{"no_password":true}`
+	_, page := b.as("root@example.org").get("/admin/accounts/ann@example.org")
+	if !strings.Contains(page, "has no password") || strings.Contains(page, "Only the password") {
+		t.Errorf("want no password to be asked for in:\n%s", page)
+	}
+}

@@ -185,7 +185,7 @@ func (p *page) change() (err error) {
 
 // share changes one share, and says so if its grantee keeps more access by others.
 func (p *page) share() error {
-	with, access := p.Text("with"), levels[p.Text("access")]
+	with, access := web.Address(p.Text("with")), levels[p.Text("access")]
 	err := p.User.Share(p.Context(), p.One.ID, with, access)
 	if err == nil {
 		p.Wider, err = p.User.WiderShares(p.Context(), p.One.ID, with, access)

@@ -106,11 +106,16 @@ func TestMessageSaysThatTheCalendarHasNotFollowed(t *testing.T) {
 	do("/mail/invitation", "accepted")
 	h.hasNot(page(), "Answering adds it", "/mail/invitation/apply")
 
-	page, do = receive("CANCEL", "SEQUENCE:1\n")
+	answerOld := do
+	_, do = receive("REQUEST", "SEQUENCE:1\n")
+	do("/mail/invitation/apply", "apply")
+	h.has(answerOld("/mail/invitation", "declined"), "reply in the calendar", `href="/calendar/event?in=`)
+
+	page, do = receive("CANCEL", "SEQUENCE:2\n")
 	h.has(page(), "invitation withdrawn", "still shows this event", "Mark as cancelled")
 	h.has(do("/mail/invitation/apply", "apply"), "Calendar updated")
 	h.hasNot(page(), "still shows this event")
-	h.has(do("/mail/invitation/apply", "apply"), "open the message again")
+	h.has(do("/mail/invitation/apply", "apply"), "open the message again", `href="`+h.box("INBOX"))
 }
 
 func TestReturnTicketIsAddedWhole(t *testing.T) {

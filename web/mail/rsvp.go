@@ -68,6 +68,14 @@ func (m *composer) answerInvitation(w http.ResponseWriter, r *http.Request, v *w
 	return redirect(w, r, result.addTo(backPath(r)))
 }
 
+// outdated refuses the answer to an earlier version of an event, and links to the present one.
+func (a *rsvp) outdated(ctx context.Context) error {
+	if err := a.consultCalendar(ctx, a.invitation); err != nil {
+		return err
+	}
+	return web.WithLink(errOutdated, cmp.Or(a.invitation.Link, "/calendar"), "calendar.open")
+}
+
 // findAuthor also makes a masked address a guest, because the calendar would otherwise add the account.
 func (a *rsvp) findAuthor(ctx context.Context, identities service.Identities) error {
 	reply, err := a.user(a.visit).Reply(ctx, a.source, identities)
@@ -106,7 +114,7 @@ func (m *composer) applyInvitation(w http.ResponseWriter, r *http.Request, v *we
 		err = opened.Apply(ctx, r.PostFormValue("trust") != "")
 	}
 	if errors.Is(err, groupware.ErrChanged) {
-		return web.Refusal(storage.KindExists, "meeting.nothing-to-apply")
+		return web.WithLink(web.Refusal(storage.KindExists, "meeting.nothing-to-apply"), backPath(r), "meeting.open-message")
 	} else if err != nil {
 		return err
 	}
@@ -133,7 +141,7 @@ func (a *rsvp) answer(ctx context.Context) (actionResult, error) {
 	case err != nil && a.outboxID != 0 && storage.KindOf(err) != storage.KindUnknown:
 		return actionResult{}, errors.Join(err, a.withdraw(ctx, a.visit, a.outboxID))
 	case errors.Is(err, groupware.ErrChanged):
-		return actionResult{}, errOutdated
+		return actionResult{}, a.outdated(ctx)
 	case errors.Is(err, groupware.ErrSyntax), errors.Is(err, groupware.ErrObject):
 		return a.answerByMailOnly(ctx)
 	case err != nil || change.Before == change.After:

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 
 	"trivet/internal/base/opening"
 	service "trivet/internal/mail"
@@ -42,7 +41,7 @@ func (m *settingsPages) shares(
 
 // changeSharing gives a colleague a level of access to one folder, or to all if none is named.
 func (m *settingsPages) changeSharing(r *http.Request, v *web.Visit) error {
-	colleague := strings.TrimSpace(r.PostFormValue("address"))
+	colleague := web.Address(r.PostFormValue("address"))
 	grant, known := service.GrantAt(r.PostFormValue("level"), colleague, parseID(r.PostFormValue("mailbox")))
 	if !known || grant.Mailbox == 0 && r.PostFormValue("mailbox") != "" {
 		return web.ErrNotFound

@@ -7,7 +7,6 @@ import (
 	"html/template"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"zombiezen.com/go/sqlite"
@@ -112,7 +111,7 @@ func (p ownPages) showForward(w http.ResponseWriter, r *http.Request, v *web.Vis
 }
 
 func (p ownPages) setForward(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	targets := strings.Fields(strings.NewReplacer(",", " ", ";", " ").Replace(r.PostFormValue("targets")))
+	targets := web.Addresses(r.PostFormValue("targets"))
 	f := storage.Forward{Address: v.Account.Address, Targets: targets, Keep: r.PostFormValue("keep") != ""}
 
 	ctx := journal.WithActor(r.Context(), f.Address)
