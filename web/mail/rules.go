@@ -24,6 +24,7 @@ type rulesPage struct {
 	Version string         // of all rules, for the form that applies them
 	Edited  *ruleform.Form // nil: the list is shown
 	Key     string         // of the edited rule; empty for a new one
+	Shown   string         // see shownRule
 }
 
 func versionOf(rules []rule.Rule) string {
@@ -59,8 +60,8 @@ func (m *settingsPages) rulesPage(r *http.Request, v *web.Visit) (*rulesPage, er
 	form := ruleform.Read(r.Form)
 	switch n, stored := ruleIndex(p.Keys, p.Key); {
 	case r.PostForm.Has("match"):
-		if !stored && r.PostForm.Has("do") {
-			p.Key = "" // the edited rule is gone, so saving again adds this one
+		if p.Shown = r.PostFormValue("shown"); !stored && r.PostForm.Has("do") {
+			form = p.rebase(postedShownRule(r), form)
 		}
 		if group, row, remove := strings.Cut(r.PostFormValue("row"), "-"); remove {
 			form.RemoveRow(int(parseID(group)), int(parseID(row)))
@@ -68,7 +69,7 @@ func (m *settingsPages) rulesPage(r *http.Request, v *web.Visit) (*rulesPage, er
 			form.AddRow(int(parseID(group)))
 		}
 	case stored:
-		form, p.Key = p.All[n], p.Keys[n]
+		form = p.edit(n)
 	case p.Key != "":
 		return nil, errRulesChanged
 	case r.Form.Has("edit"):
@@ -115,6 +116,9 @@ func (m *settingsPages) changeRules(r *http.Request, v *web.Visit) error {
 		rules = append(rules, rule.Rule{})
 		rules[len(rules)-1], err = postedRule(r, folders)
 	case !valid && verb == "save":
+		if _, merges := postedShownRule(r).successor(key, keys); merges {
+			return web.Refusal(storage.KindExists, "mail.problem-rule-merged")
+		}
 		return web.Refusal(storage.KindExists, "mail.problem-rule-changed")
 	case !valid:
 		return errRulesChanged

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"trivet/storage"
+	"trivet/web/mail/ruleform"
 )
 
 func (h *house) deliver(text string) {
@@ -70,4 +71,36 @@ func TestRulesAreNamedByKey(t *testing.T) {
 	h.has(h.page(rulesPath+"?edit="+key), `value="boss"`)
 	h.hasNot(h.submit(200, rulesPath, "do", "remove:"+key, "sure", "1"), "boss")
 	h.has(h.submit(422, rulesPath, "do", "remove:"+key, "sure", "1"), "changed elsewhere", "shop")
+}
+
+func TestEditsOfOneRuleMerge(t *testing.T) {
+	h := newHouse(t)
+	set := func(from ...string) {
+		var filters []storage.Filter
+		for _, who := range from {
+			filters = append(filters, storage.Filter{From: who, Seen: true})
+		}
+		h.must(h.store.SetFilters(t.Context(), h.ann.ID, filters))
+	}
+	save := func(status int, page string, more ...string) string {
+		form := []string{"do", submatch(`name="do" value="([^"]*)" hidden`, page), "edit", inputValue("edit", page),
+			"shown", inputValue("shown", page), "name", inputValue("name", page), "match", "all", "group", "0", "field", "from",
+			"operator", "contains", "value", inputValue("value", page), "seen", "1"}
+		return h.submit(status, rulesPath, append(form, more...)...)
+	}
+
+	set("boss", "shop")
+	older := h.page(rulesPath + "?edit=" + h.ruleKey(0))
+	set("chief", "shop")
+	merged := save(422, older, "flag", "1")
+	h.has(merged, "both changes", `value="chief"`, `name="flag" value="1" checked`)
+	h.hasNot(save(200, merged, "flag", "1"), "boss")
+
+	rules, err := h.store.Rules(t.Context(), h.ann.ID)
+	if err != nil || len(rules) != 2 || !ruleform.Of(rules[0]).Flag {
+		t.Errorf("got %+v (%v), want two rules, the first with a star", rules, err)
+	}
+
+	set("shop") // removed: no other rule is taken for it
+	h.has(save(422, older, "flag", "1"), "as a new rule", `value="boss"`)
 }
