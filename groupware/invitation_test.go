@@ -2,10 +2,12 @@ package groupware
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"testing"
 
 	"trivet/format/calendar"
+	"trivet/storage"
 )
 
 func (f *fixture) copyOf(u *User) Object {
@@ -48,5 +50,27 @@ func TestAnswerInvitesNobodyAgain(t *testing.T) {
 	f.Must(f.bob.AnswerInvitation(f.ctx, Parsed(Object{Data: meeting}), calendar.Accepted))
 	if len(f.sent) > 0 {
 		t.Errorf("mail to %v", f.sent[0].To)
+	}
+}
+
+func TestRestoredInvitationTakesTheCancellationThatCameInBetween(t *testing.T) {
+	const zoe = "zoe@far.example"
+	f := newFixture(t)
+	f.Must(f.RememberSenders(f.ctx, []storage.KnownSender{{Account: f.ann.Account.ID, Address: zoe, How: storage.SenderWritten}}))
+	receive := func(method, sequence string) {
+		raw := append([]byte("From: "+zoe+"\r\nContent-Type: text/calendar\r\n\r\n"), invitation(method, zoe, sequence)...)
+		_, err := f.Deliver(f.ctx, storage.Delivery{Transaction: sha256.Sum256(raw), Content: f.Content(raw),
+			Recipients: []int64{f.ann.Account.ID}, Trail: &storage.Trail{}, Proved: "far.example"})
+		f.Must(errors.Join(err, f.service.TakeMail(f.ctx)))
+	}
+
+	receive("REQUEST", "1")
+	deleted := f.copyOf(f.ann)
+	f.Must(f.ann.Delete(f.ctx, deleted.Collection, deleted.Name, Condition{}))
+	receive("CANCEL", "2")
+
+	f.Must(f.ann.PutAll(f.ctx, deleted.Collection, []Edit{{Name: deleted.Name, Data: deleted.Data, Restores: true}}))
+	if restored := f.copyOf(f.ann); !Parsed(restored).Main().Cancelled() {
+		t.Errorf("want a cancelled event, got\n%s", restored.Data)
 	}
 }

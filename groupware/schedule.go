@@ -59,6 +59,13 @@ func (u *User) schedule(t *transaction, at placed, after *calendar.Calendar, con
 		}
 		return t.organize(owner, t.ownedBy(owner, before), t.ownedBy(owner, after))
 	}
+	if before == nil && cond.restores { // the meeting may have been cancelled since the invitation was deleted
+		current, err := t.catchUp(owner, after)
+		if err != nil {
+			return err
+		}
+		*after = *current
+	}
 	if t.Organizer(after) != "" {
 		if err := t.amend(owner, at.Name, before, after); err != nil {
 			return err
