@@ -39,7 +39,7 @@ func TestBrowserKeyboardAlone(t *testing.T) {
 	b.Reach("button", "Add")
 	b.Press(kb.Enter)
 	b.Text("Added: info@" + domain)
-	b.Send("alias-add", "already exists\n", "address", "info@"+domain, "targets", "admin@"+domain) // and then, on a line of its own, why
+	b.Send("alias-add", "the address is in use", "address", "info@"+domain, "targets", "admin@"+domain)
 
 	b.Reach("link", "Databases")
 	b.Press(kb.Enter)
