@@ -65,7 +65,9 @@ func (c *composeForm) Path() string { return withParameters("/mail/compose", c.p
 
 // parameters returns the query of Path. The Message-ID finds the draft after it was saved again.
 func (c *composeForm) parameters() url.Values {
-	return url.Values{"draft": {c.Draft()}, "id": {c.ID}, "source": {c.Source}, "back": {c.Back}}
+	parameters := url.Values{"draft": {c.Draft()}, "id": {c.ID}, "back": {c.Back}}
+	maps.Copy(parameters, c.SourceFields())
+	return parameters
 }
 
 // Key identifies the form, which is not replaced by another with the same key. It stays when the source is moved.
@@ -104,7 +106,7 @@ func (c *composeForm) ShowCopies() bool { return c.Cc != "" || c.Bcc != "" }
 func draftPath(ref service.Ref, source string) string {
 	path := "/mail/compose?draft=" + refName(ref)
 	if source != "" {
-		path += "&source=" + url.QueryEscape(source)
+		path += "&" + sourceFields(source).Encode()
 	}
 	return path
 }
@@ -166,7 +168,7 @@ func (m *composer) editDraft(w http.ResponseWriter, r *http.Request, v *web.Visi
 		return err
 	}
 	defer d.close()
-	c, ref := &composeForm{draft: d, Source: q.Get("source"), Back: q.Get("back")}, d.stored
+	c, ref := &composeForm{draft: d, Source: sourceIn(q.Get), Back: q.Get("back")}, d.stored
 	if _, err = c.followSource(ctx, u); isNotFound(err) {
 		c.Source, err = d.findSource(ctx, u)
 	}

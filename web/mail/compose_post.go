@@ -105,7 +105,7 @@ func (d *postedDraft) pathAfter(do string) string {
 // caller must close it.
 func (m *composer) readForm(r *http.Request, v *web.Visit) (*postedDraft, error) {
 	field := r.PostFormValue
-	d := &postedDraft{composeForm: composeForm{Source: field("source"), Reminded: field("reminded"),
+	d := &postedDraft{composeForm: composeForm{Source: sourceIn(field), Reminded: field("reminded"),
 		Back: field("back"), Quoted: parseID(field("quoted")), Carried: field("carried"),
 		When: field("when"), Template: oneLine(field("template"))}}
 	d.draft = &draft{

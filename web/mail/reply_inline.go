@@ -65,7 +65,10 @@ func (m *composer) pageAround(r *http.Request, v *web.Visit, c *composeForm) (*p
 	if requested == nil || r.URL.Query().Has("alone") {
 		return m.newPage(r, v)
 	}
-	return m.reader.conversationAt(r, v, withParameters(c.Back, url.Values{"show": {refName(source)}}), requested)
+
+	q := r.URL.Query()
+	shown := url.Values{"show": append(q["show"], refName(source)), "images": q["images"], "light": q["light"]}
+	return m.reader.conversationAt(r, v, withParameters(c.Back, shown), requested)
 }
 
 // conversationAt returns the page of a message's conversation, for a request to another path than its own.

@@ -3,6 +3,7 @@ package mail
 import (
 	"cmp"
 	"context"
+	"net/url"
 	"strings"
 
 	service "trivet/internal/mail"
@@ -14,6 +15,28 @@ import (
 func sourceName(m *service.Message, mark service.Mark) string {
 	return refName(m.Ref()) + ":" + string(mark) + ":" + idText(m.MessageID)
 }
+
+// sourceFields splits a sourceName into the fields of a form or URL. Nodes of 0.7.0 read only "source".
+func sourceFields(name string) url.Values {
+	place, rest, found := strings.Cut(name, ":")
+	if !found {
+		return url.Values{}
+	}
+
+	mark, content, _ := strings.Cut(rest, ":")
+	return url.Values{"source": {place + ":" + mark}, "original": {content}}
+}
+
+// sourceIn joins what sourceFields has split.
+func sourceIn(field func(string) string) string {
+	if field("source") == "" || field("original") == "" {
+		return field("source")
+	}
+	return field("source") + ":" + field("original")
+}
+
+// SourceFields returns the hidden fields that name the form's source.
+func (c *composeForm) SourceFields() url.Values { return sourceFields(c.Source) }
 
 // sourceOf returns the sourceName of an entry of the outbox, which lacks the content, or "".
 func sourceOf(o storage.Outgoing) string {
