@@ -28,6 +28,7 @@ func finishForms(document []byte, r *http.Request, v *Visit, refusal error) []by
 		case form == sender && stamped && (refusal != nil || form.Draft()):
 			form.Attach(seen) // nothing was stored
 			form.Refill(r.PostForm)
+			form.MarkTyped(r.PostForm)
 		case form.Edits():
 			form.Attach(form.Stamp(withoutOutcome(*r.URL)))
 		}

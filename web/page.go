@@ -57,13 +57,14 @@ type View struct {
 // pageContext is the value that page templates are executed with.
 type pageContext struct {
 	*Visit
-	Data  any
-	View  View
-	Path  string
-	Side  []sidebar.Group // the links of the side bar, if the shell has any for this page
-	Nav   template.HTML   // the links to the sections
-	url   *url.URL
-	shell *Shell
+	Data   any
+	View   View
+	Path   string
+	Posted bool            // the page answers a form without a redirect, as when it adds a row to an editor
+	Side   []sidebar.Group // the links of the side bar, if the shell has any for this page
+	Nav    template.HTML   // the links to the sections
+	url    *url.URL
+	shell  *Shell
 }
 
 // Title returns the page's translated title.
@@ -100,7 +101,8 @@ func (p pageContext) Current(path string) bool {
 // Render executes the view's template inside the layout and writes the response.
 func (s *Shell) Render(w http.ResponseWriter, r *http.Request, v *Visit, view View) error {
 	var b bytes.Buffer
-	data := pageContext{Visit: v, Data: view.Data, View: view, Path: r.URL.Path, Side: s.side(r, v), url: r.URL, shell: s}
+	data := pageContext{Visit: v, Data: view.Data, View: view, Path: r.URL.Path, Posted: r.Method == http.MethodPost,
+		Side: s.side(r, v), url: r.URL, shell: s}
 	data.Nav = data.navigation()
 
 	page, err := s.localized.page(view.Page, v)

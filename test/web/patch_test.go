@@ -239,3 +239,34 @@ func TestBrowserUndoLeavesAReplyOpen(t *testing.T) {
 	d.holds(`document.querySelectorAll(".mail").length === 2 && $(".toast").textContent.includes("put back")`)
 	d.writes("Half")
 }
+
+func TestBrowserUnfoldsAboveAReplyAndAfterIt(t *testing.T) {
+	t.Parallel()
+	d := newMailDayOf(t, 1)
+	const head = "From: kim@far.example\nSubject: Offer\n"
+	d.node.Put("admin", "INBOX", 3, head+"Message-ID: <1@x>\n\nFirst\n", head+"Message-ID: <2@x>\nReferences: <1@x>\n\nSecond\n",
+		head+"Message-ID: <3@x>\nReferences: <1@x>\n\nThird\n")
+	d.Open("/mail")
+	d.Follow("Third")
+	d.Do("reply", browser.Click(`.answer [data-key="r"]`), chromedp.WaitVisible(".paper:focus"))
+	d.TypeAhead("Half")
+
+	d.Do("unfold", browser.Click("a.folded:first-of-type"))
+	d.holds(`document.querySelectorAll(".letter").length === 2 && $("#write [name=draft]").value`)
+	d.writes("Half")
+	d.holds(`new URLSearchParams(location.search).has("show")`)
+
+	d.Do("discard", browser.Click(`#write [value="discard"]`))
+	d.holds(`!$("#write")`)
+	d.Do("unfold", browser.Click(`.thread [data-key=";"]`))
+	d.holds(`document.querySelectorAll(".letter").length === 3`)
+}
+
+func TestBrowserAsksBeforeAnExtendedRuleGoes(t *testing.T) {
+	t.Parallel()
+	_, b := newAdminBrowser(t, "/mail/settings/filters?from=kim@far.example")
+	b.Do("add a condition", browser.Click("#more0"))
+	b.Until(`!!document.querySelector("#rule[data-typed]")`)
+	b.Do("leave", browser.Click(`.bar [href="/mail"]`))
+	await.True(t, "a question", func() bool { return len(b.Asked()) > 0 })
+}

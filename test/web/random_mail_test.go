@@ -46,6 +46,7 @@ func (o *randomOffice) webmail() section {
 		moves: []move{
 			{"open a conversation", "main:not(:has(#write)) .mail > a", 6, open},
 			{"open a conversation while writing", "main:has(#write) .mail > a", 1, open},
+			{"unfold a message", folded, 2, unfold},
 			{"open a folder", `.side [data-key="gi"], .side [data-key="gd"]`, 1, click},
 			{"open a draft", `a.folded.draft, .thread a[href*="compose?draft="]`, 8, open},
 			{"star", ".mail .star", 1, click},
@@ -137,6 +138,23 @@ func forward(b *tab, at aim) {
 		fetch(frame.src).then((answer) => answer.text()))).then((texts) => texts + document.querySelector(".paper").innerText)`)
 	if !strings.Contains(text, above.Words[0]) {
 		b.office.fault("%s forwards another message than %s above the button", b.name, above.Words[0])
+	}
+}
+
+const folded = "a.folded:not(.draft)"
+
+func unfold(b *tab, at aim) {
+	before := b.count(folded)
+	click(b, at)
+
+	problem := lasting(func() string {
+		if b.count(folded) >= before {
+			return "cannot unfold a message"
+		}
+		return ""
+	})
+	if problem != "" {
+		b.office.fault("%s %s", b.name, problem)
 	}
 }
 

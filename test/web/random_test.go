@@ -29,6 +29,7 @@ var watchScript string
 
 const (
 	stepsPerVisit = 40               // before all go to the next section
+	fewestMoves   = 4                // different ones in a section
 	settlingTime  = 20 * time.Second // for a page to catch up; a difference that lasts longer is a fault
 )
 
@@ -47,6 +48,9 @@ func TestPagesAtRandom(t *testing.T) {
 		o.visit(sections[visit%len(sections)])
 	}
 
+	if steps >= 1000 && len(o.promised) == 0 {
+		t.Error("no message was sent")
+	}
 	o.checkDeliveries()
 	t.Logf("seed %d: %v", seeds.First(), o.done)
 }
@@ -169,6 +173,11 @@ func (o *randomOffice) visit(s section) {
 		} else {
 			o.step(s, actor)
 		}
+	}
+
+	made := slices.DeleteFunc(slices.Clone(s.moves), func(m move) bool { return o.done[m.name] == 0 })
+	if len(made) < fewestMoves {
+		o.t.Errorf("only %d kinds of move were possible at %s; have their selectors become outdated?", len(made), s.path)
 	}
 }
 

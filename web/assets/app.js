@@ -207,7 +207,7 @@ export async function visit(url, options = {}) {
 async function request(url, { form, body, bar, keep = false, replace = !!body, quiet = false }) {
   waiting?.(false);
   asking?.abort();
-  const mine = (asking = new AbortController()), asked = performance.now();
+  const mine = (asking = new AbortController()), asked = performance.now(), from = location.href;
   root.classList.toggle("loading", !quiet);
   const headers = { Accept: "text/html", ...(quiet && { Purpose: "refresh" }) }; // a refresh marks nothing as read
   let answer, html;
@@ -215,11 +215,14 @@ async function request(url, { form, body, bar, keep = false, replace = !!body, q
     const { Patch, stateOf } = await import(root.dataset.patch);
     const sent = new Map((form ? fieldsOf(form) : []).map((field) => [field, stateOf(field)]));
     answer = bar ? await post(url, body, bar) : await fetch(url, { method: body ? "POST" : "GET", body, signal: mine.signal, headers });
-    if (mine.signal.aborted) return !!bar && answer.ok; // an upload goes on behind the next page
+    if (bar && mine.signal.aborted) return answer.ok; // an upload goes on behind the next page
     if (!answer.status) throw new TypeError("no answer");
     html = await answer.text();
     reachable(!answer.headers?.has("Trivet-Offline"));
-    if (mine.signal.aborted || (quiet && (!banner.hidden || engaged()))) return false; // the stored copy is no news
+    if (quiet && !banner.hidden) return false; // the stored copy is no news
+    if (quiet && answer.status >= 500) throw new TypeError(answer.statusText);
+    if (quiet && (mine.signal.aborted || engaged() || location.href !== from)) return refresh(), false;
+    if (mine.signal.aborted) return false;
     const next = new DOMParser().parseFromString(html, "text/html"), refused = !!body && !answer.ok;
     if (body && showQuestion(next)) return (questioned = form), false;
     const patch = isSameApp(next, answer, quiet) && new Patch(next, { quiet, form, sent, refused });
@@ -233,13 +236,17 @@ async function request(url, { form, body, bar, keep = false, replace = !!body, q
     document.dispatchEvent(new CustomEvent("tv:shown", { detail: { posted: !!body, quiet, asked, form, refused } }));
     return !refused;
   } catch (e) {
+    if (quiet && (html === undefined || answer.status >= 500)) { // no event may follow
+      setTimeout(refresh, e.name === "AbortError" ? 0 : 5000);
+      return false;
+    }
     if (html !== undefined) { // the answer has come, so the error is the script's
       reportError(e);
       if (quiet || (body && !answer.redirected)) say(root.dataset.broken, undefined, 20);
       else if (mayLeave(form)) load(answer.url);
       return !quiet && !!body && answer.ok;
     }
-    if (e.name === "AbortError" || quiet) return false;
+    if (e.name === "AbortError") return false;
     const why = root.dataset[body && banner.hidden ? "unknown" : "offline"];
     if ((await probe()) === undefined || body) objection = say(why);
     else if (mayLeave(form)) location.assign(url); // it leads where only the browser can follow
@@ -286,13 +293,12 @@ const engaged = () => document.querySelector("main :active, [data-dragged], dial
 let due; // the timer of the next refresh
 /** refresh loads the page again as soon as that disturbs nothing. Listeners of tv:refresh may add to its URL. */
 export function refresh() {
-  due ||= setTimeout(async () => {
+  due ||= setTimeout(() => {
     due = 0;
     if (asking || waiting || unfinished.size || engaged()) return refresh();
     const url = new URL(location.href);
     document.dispatchEvent(new CustomEvent("tv:refresh", { detail: url }));
-    const shown = await visit(url, { replace: true, quiet: true });
-    if (!shown && (asking || engaged())) refresh();
+    visit(url, { replace: true, quiet: true });
   }, 200);
 }
 

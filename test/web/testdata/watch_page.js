@@ -56,6 +56,11 @@ const ignored = `noscript, tv-toast, tv-pick, tv-copy > button, datalist, output
   .drafts, .history, .value, sql-editor, .savebar, .pages [title], .reader .near,
   [data-key=";"], .earlier > summary, #schedules`;
 
+/** Fields whose values differ between two loads, or that a selection keeps. */
+const changing = '[name="horizon"], [name="_seen"]';
+
+const targetOf = (control) => control.getAttribute("href") ?? `${control.name}=${control.value}`;
+
 /** Lists the texts and controls of an element. */
 function describe(node, skipped) {
   if (node.nodeType === Node.TEXT_NODE) return node.data.match(/\S+/g) ?? [];
@@ -65,9 +70,9 @@ function describe(node, skipped) {
     return [`[message ${node.querySelector("time").dateTime}]`]; // one that was read is folded
   }
   if (node.matches("input, select, textarea")) {
-    return node.type === "hidden" ? [] : [`[${node.name}]`];
+    return node.matches(changing) ? [] : [`[${node.name}=${node.defaultValue ?? ""}]`];
   }
-  const action = node.matches("button") ? [`[${node.name}=${node.value}]`] : [];
+  const action = node.matches("button, a") ? [`[${targetOf(node)}]`] : [];
   return [...action, ...[...node.childNodes].flatMap((child) => describe(child, skipped))];
 }
 
@@ -181,7 +186,7 @@ globalThis.watch = {
     const response = await plainFetch(location.href, options);
     const fresh = parse(await response.text());
     const state = (page) => page.querySelector("main").dataset.state;
-    if (!response.ok) return ""; // its message or event is gone, and the page stays
+    if (response.status === 404) return ""; // its message or event is gone, and the page stays
     if (answer?.refused && state(answer.page) === state(fresh))
       return difference(answer.page, isKept);
     return difference(fresh, (node) => isKept(node) || node.matches("[data-once]"));

@@ -1,7 +1,7 @@
 // @ts-check
 // Keeps what is written. Each change is copied to the browser's storage at once and saved as a draft
 // soon after. The copy is deleted only when the server has confirmed everything in it.
-import { busy, post, probe, problemOf, say, submit, visit } from "asset:app.js";
+import { busy, post, probe, problemOf, refresh, say, submit, visit } from "asset:app.js";
 import { $, $$, text } from "asset:mail.js";
 import { localCopy } from "asset:outbox.js";
 
@@ -109,11 +109,13 @@ class Draft {
   /** Continues with the draft that the server has stored. @param {Document} next @param {number} version */
   adopt(next, version) {
     const [{ form }, fresh] = [this, $("#write", next)];
-    for (const name of ["draft", "letter", "source"]) form[name].value = fresh[name].value;
+    for (const name of ["draft", "letter", "source", "original"]) {
+      form[name].value = fresh[name].value;
+    }
     form.dataset.path = fresh.dataset.path;
     form.dataset.key = fresh.dataset.key;
     if (form.isConnected && location.pathname === "/mail/compose") {
-      history.replaceState(null, "", fresh.dataset.path);
+      showAs(fresh.dataset.path, location.href);
     }
     if (!$(".files", form)?.isEqualNode($(".files", fresh))) {
       $(".files", form)?.remove();
@@ -202,7 +204,7 @@ class Draft {
     const { form } = this;
     const saved = form.draft.value !== this.stored;
     if (saved) this.saved = this.version;
-    if (saved) history.replaceState(null, "", form.dataset.path);
+    if (saved) showAs(form.dataset.path, location.href);
     this.sending = form.inert = false;
     this.setFiles(saved ? [] : this.files);
     this.renewCopy();
@@ -308,6 +310,7 @@ function watchPage(draft) {
     else if (detail.refused && detail.form === draft.form) draft.refused();
   });
   on("click", (e) => saveBeforeReply(draft, e));
+  on("click", (e) => followAbove(draft.form, e));
   on("tv:online", () => draft.save());
   on("visibilitychange", () => document.hidden || draft.save());
   on("beforeunload", (e) => {
@@ -325,25 +328,35 @@ function reveal(form) {
   }
 }
 
-/** Follows links within the conversation above a form, without closing the form. @param {HTMLFormElement} form */
-function watchConversation(form) {
-  const thread = $(".thread");
-  /** @param {string} url */
-  async function load(url) {
-    const answer = await fetch(url).catch(() => {});
-    const next = new DOMParser().parseFromString((await answer?.text()) ?? "", "text/html");
-    if (!$(".thread", next)) return say(problemOf(next) ?? page.offline);
-    while (form.previousSibling) form.previousSibling.remove();
-    form.before(...$$(".thread > :not(.answer)", next));
-    if (document.activeElement === document.body) $(".paper", form).focus({ preventScroll: true });
+/**
+ * Changes the page's URL, and adds what another URL unfolds or loads in the conversation.
+ * @param {string | undefined} path
+ * @param {string} view
+ */
+function showAs(path, view) {
+  const url = new URL(path ?? "", location.href);
+  for (const [name, value] of new URL(view).searchParams) {
+    if (name === "images" || name === "light") url.searchParams.set(name, value);
+    if (name === "show" && !url.searchParams.has(name, value)) url.searchParams.append(name, value);
   }
-  thread?.addEventListener("click", (/** @type {MouseEvent} */ e) => {
-    const link = /** @type {Element} */ (e.target).closest("a");
-    if (!link?.getAttribute("href")?.startsWith(`${thread.dataset.permalink}&`)) return;
-    if (form.contains(link) || e.ctrlKey || e.metaKey || e.shiftKey) return;
-    e.preventDefault();
-    busy(link, load(link.href));
-  });
+  history.replaceState(null, "", url);
+}
+
+/**
+ * Follows a link within the conversation above a form by a refresh, which keeps the form.
+ * @param {HTMLFormElement} form
+ * @param {MouseEvent} e
+ */
+function followAbove(form, e) {
+  const link = /** @type {Element} */ (e.target).closest?.("a");
+  const above = `${$(".thread")?.dataset.permalink}&`;
+  if (!form.isConnected || !link?.getAttribute("href")?.startsWith(above)) return;
+  if (form.contains(link) || e.ctrlKey || e.metaKey || e.shiftKey) return;
+
+  e.preventDefault();
+  showAs(location.href, link.href);
+  $(".paper", form).focus({ preventScroll: true });
+  refresh();
 }
 
 /** Takes care of a compose form, once it has its editor. @param {HTMLFormElement} form */
@@ -364,7 +377,6 @@ export function keepDraft(form) {
   });
   watchFiles(draft);
   watchPage(draft);
-  watchConversation(form);
   reveal(form);
   const typedEarly = (/** @type {HTMLInputElement} */ field) => field.value !== field.defaultValue;
   if ($$(".fields input, textarea", form).some(typedEarly)) draft.changed();

@@ -18,16 +18,4 @@ if (mark) {
   mark.scrollIntoView({ block: "nearest" });
 }
 
-// Leaving with unsaved text asks first. A form is sent when its data is collected.
-const form = /** @type {HTMLFormElement} */ (source.form);
-let sending = false;
-form.addEventListener("formdata", () => {
-  sending = true;
-});
-addEventListener("beforeunload", (event) => {
-  const unsaved = "unsaved" in form.dataset || source.value !== source.defaultValue;
-  if (unsaved && !sending) event.preventDefault();
-  sending = false;
-});
-
 export {};

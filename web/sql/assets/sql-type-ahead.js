@@ -9,10 +9,18 @@ const waiting = new Map();
 /** Those of the cell that was clicked last. @type {Keys | undefined} */
 let latest;
 
+/** Names a cell among those of all tables. @param {Element | null} control one that has its place */
+function nameOf(control) {
+  const table = document.querySelector('#rows [name="table"]')?.getAttribute("value");
+  return `${location.pathname} ${table} ${control?.getAttribute("value")}`;
+}
+
 addEventListener(
   "submit",
   ({ submitter }) => {
-    const place = submitter?.matches(".cell") && submitter.getAttribute("value");
+    // Keys from an earlier attempt are shown first, and not saved at once.
+    if (!unfinished.size) for (const keys of waiting.values()) keys.saves = false;
+    const place = submitter?.matches(".cell") && nameOf(submitter);
     latest = place ? (waiting.get(place) ?? { text: "", saves: false }) : undefined;
     if (place && latest) waiting.set(place, latest);
   },
@@ -37,14 +45,11 @@ addEventListener(
 );
 
 document.addEventListener("tv:shown", () => {
-  const place = document.querySelector('.editor [name="place"]')?.getAttribute("value") ?? "";
+  const place = nameOf(document.querySelector('.editor [name="place"]'));
   const keys = waiting.get(place);
   waiting.delete(place);
   if (keys === latest) latest = undefined;
-  if (keys) return enter(keys);
-
-  // The last cell was refused. The text waits until its own cell opens, and is not saved unseen.
-  for (const others of waiting.values()) others.saves = false;
+  if (keys) enter(keys); // after a refusal of the last cell, they wait until their own opens
 });
 
 /** Types into the open editor, in place of its text. @param {Keys} keys */
