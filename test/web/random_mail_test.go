@@ -61,7 +61,7 @@ func (o *randomOffice) webmail() section {
 			{"name a subject", "#write [name=subject][value='']", 4, typeWord},
 			{"attach", ".paper", 1, attach},
 			{"save", `#write [value="save"]`, 2, click},
-			{"continue in the other tab", `html:has(#user-menu [title^="ann@"]) #write:has(.recipient) .paper`, 4, continueElsewhere},
+			{"continue in the other tab", `html:has(#user-menu [title^="ann@"]) #write:has(.recipient) .paper`, 6, continueElsewhere},
 			{"send", `#write [value="send"]`, 4, send},
 		}}
 }
@@ -188,7 +188,7 @@ func attach(b *tab, _ aim) {
 // and may send.
 func continueElsewhere(b *tab, at aim) {
 	i := slices.IndexFunc(b.office.tabs, func(other *tab) bool { return other != b && other.person == b.person })
-	if !b.try(`#write [value="save"]`, click) {
+	if !b.try(".paper", typeWord) || !b.try(`#write [value="save"]`, click) {
 		return
 	}
 
@@ -198,7 +198,7 @@ func continueElsewhere(b *tab, at aim) {
 		other.try(`#write [value="save"]`, click)
 	}
 
-	if b.office.rand.IntN(2) == 0 {
+	if b.office.rand.IntN(4) > 0 {
 		send(b, at)
 	}
 }
