@@ -9,23 +9,27 @@ let requests = 0;
 /** The last page that the server has sent to a script, unless it was an autosave or a question. */
 let answer;
 let earlier;
+/** The page that stayed after a No. A refresh that has no place for the typed text leaves it too. */
+let declined;
 
 // After a No, the page stays as it was.
 const plainConfirm = confirm;
 globalThis.confirm = (question) => {
   const agreed = plainConfirm(question);
   if (!agreed) answer = earlier;
+  declined = agreed ? undefined : earlier;
   return agreed;
 };
 addEventListener("pointerdown", () => {
   earlier = answer;
 });
 
-function record(url, body, status, html) {
+function record(url, body, status, html, isRefresh) {
   const page = parse(html);
   const aside = ["autosave", "check"].includes(body?.get?.("do"));
   if (aside || !page.querySelector("main[data-app]") || page.querySelector("[data-question]"))
     return;
+  if (!isRefresh) declined = undefined;
   answer = { page, url, refused: status >= 400 && !!body };
 }
 
@@ -34,7 +38,7 @@ globalThis.fetch = async (url, options) => {
   try {
     const response = await plainFetch(url, options);
     const html = await response.clone().text();
-    record(response.url, options?.body, response.status, html);
+    record(response.url, options?.body, response.status, html, !!options?.headers?.Purpose);
     return response;
   } finally {
     setTimeout(() => requests--, 20);
@@ -164,7 +168,7 @@ globalThis.watch = {
       Words: words(spaced(form.querySelector(".paper"))),
       Files: words(
         all(".files, .pending", form)
-          .map((e) => e.textContent.replaceAll(".txt", " "))
+          .map((e) => spaced(e))
           .join(" "),
       ),
     };
@@ -180,6 +184,8 @@ globalThis.watch = {
       .filter((f) => holds(f) || f.matches("[data-typed]"))
       .map(name);
     const isKept = (node) => node.matches("form:not(#write)") && kept.includes(name(node));
+    if (declined && !document.querySelector("tv-events") && !difference(declined.page, isKept))
+      return "";
     if (!document.querySelector("tv-events")) return answer ? difference(answer.page, isKept) : "";
 
     const options = { headers: { Purpose: "refresh" } };
