@@ -22,7 +22,7 @@ const ScheduledPreference = "mail.scheduled"
 // summarizedAfter is the least delay for which a draft gets a summary. Ordinary mail thus costs no further write.
 const summarizedAfter = time.Minute
 
-// scheduledSummary is what the notice about a missing draft says of it.
+// scheduledSummary describes a draft for the notice that it is missing.
 type scheduledSummary struct {
 	Subject string `json:"subject"`
 	To      string `json:"to"`

@@ -97,7 +97,7 @@ func (o opened) drop(scope string) bool {
 	}
 }
 
-// didMove is what an Undo notes about a move. About a deletion, it notes the scope.
+// didMove marks the Undo of a move. The Undo of a deletion has the scope instead.
 const didMove = "move"
 
 // withUndo returns the URL of a page that offers to undo the change of an entry.

@@ -19,7 +19,7 @@ type Undo struct {
 	in    int64
 }
 
-// Step is what an action has done to one object.
+// Step records the effect of an action on one object.
 type Step struct {
 	Former, Present groupware.Object // Present is zero if the object is deleted
 	Outdated        bool             // it was changed again

@@ -8,7 +8,7 @@ import (
 	"trivet/web/mail/ruleform"
 )
 
-// shownRule is what the editor of a rule began with. The form has it in the field "shown".
+// shownRule records the rule with which its editor began. The form has it in the field "shown".
 type shownRule struct {
 	Form ruleform.Form
 	Keys []string // of all rules
