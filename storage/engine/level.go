@@ -22,7 +22,7 @@ import (
 //     releases would not.
 //   - A schema step only adds tables, indexes and columns with a constant default. Derive data from
 //     existing rows in a trigger on [LevelRaised], which runs at the same command on every node.
-const Level = 20
+const Level = 21
 
 // MinLevel is the lowest level at which a node serves. Below it, a node only applies the log, so code
 // outside apply need not ask for these levels. MinRelease is the first release that has MinLevel.

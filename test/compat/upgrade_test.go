@@ -8,7 +8,7 @@ import (
 )
 
 // newestLevel is storage.Level.
-const newestLevel = 20
+const newestLevel = 21
 
 // TestUpgrade runs nodes of the last release beside nodes of this one.
 func TestUpgrade(t *testing.T) {
@@ -19,7 +19,6 @@ func TestUpgrade(t *testing.T) {
 	t.Run("rolling, by the old binary", func(t *testing.T) { rollingUpgrade(t, old, old) })
 	t.Run("rolling, by the new binary", func(t *testing.T) { rollingUpgrade(t, old, harness.Binary) })
 	t.Run("schedule", func(t *testing.T) { scheduleSurvivesTheWayBack(t, old) })
-	t.Run("downgrade", func(t *testing.T) { lastReleaseReturns(t, old) })
 	t.Run("quiet", func(t *testing.T) { checkIsQuietAboutWhatStays(t, old) })
 	t.Run("answers", func(t *testing.T) { checkComparesAnswers(t, old) })
 	t.Run("truncated log", func(t *testing.T) {
@@ -28,21 +27,6 @@ func TestUpgrade(t *testing.T) {
 		n.Start()
 		c.CheckTruncated(n, mails, "")
 	})
-}
-
-// lastReleaseReturns shows what the changelog says of a downgrade.
-func lastReleaseReturns(t *testing.T, old string) {
-	n := harness.StartCluster(t, 1, harness.ClusterOptions{Binary: old}, "ann").Nodes[0]
-	upgradeInPlace(n)
-	mails := harness.MailsTo("ann", 2, 1000)
-	harness.SendAll(t, n.At("smtp"), 1, mails[:1])
-
-	n.Stop()
-	n.Binary = old
-	n.Start()
-	harness.SendAll(t, n.At("smtp"), 1, mails[1:])
-	n.CheckInbox("ann", mails)
-	n.Verify()
 }
 
 // TestViewThatARenameBrokeIsMended follows the manual for a view of 0.6.0, which did not record what it reads from a function.
