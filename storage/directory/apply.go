@@ -269,9 +269,12 @@ func applySetDisabled(t *engine.Tx, b setDisabled) (any, error) {
 	return nil, Disable(t, id, b.Disabled)
 }
 
-// Disable forbids or allows an account to log in, and emits [DisabledSet].
+// Disable forbids or allows an account to log in and to pass its mail to other mail systems, and emits [DisabledSet].
 func Disable(t *engine.Tx, id int64, disabled bool) error {
 	Revoke(t, id)
+	if err := suspendForward(t, id, disabled); err != nil {
+		return err
+	}
 	if _, err := t.DB.Exec("UPDATE account SET disabled = ? WHERE id = ?", disabled, id); err != nil {
 		return err
 	}

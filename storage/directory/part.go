@@ -109,7 +109,7 @@ var kindRemoveGroup = engine.Declare(&commands, 102, applyRemoveGroup).
 	Since(2).Changing(Changed).Freeing()
 var kindSetDomainPolicy = engine.Declare(&commands, 103, applySetDomainPolicy).
 	Since(2).Changing(Changed)
-var kindSetForward = engine.Declare(&commands, 104, applySetForward).Since(2).Changing(Changed)
+var kindSetForward = engine.Declare(&commands, 104, applySetForward).Since(2, localOnlyLevel).Changing(Changed)
 var kindSetVacation = engine.Declare(&commands, 105, applySetVacation).Since(2).Changing(Changed)
 var kindRenameAccount = engine.Declare(&commands, 400, applyRenameAccount).
 	Since(6).Changing(Changed)

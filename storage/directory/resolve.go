@@ -100,6 +100,7 @@ func resolve(c *engine.Conn, address string, closed, stranded []string) (_ Recip
 	}
 
 	r.out.Local = r.out.Known()
+	r.out = r.out.along(r.out.Route.WithoutOutside(false))
 	if !r.out.Local && r.out.Shared == "" {
 		r.out.Local, err = c.Row("SELECT 1 FROM domain WHERE name = ?", nil, DomainOf(address))
 	}

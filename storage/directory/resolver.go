@@ -38,6 +38,7 @@ type finding uint8
 const (
 	foundHere finding = iota + 1
 	foundElsewhere
+	foundOnSharingServer
 	foundNowhere
 	foundClosed
 )
@@ -116,6 +117,9 @@ func (r *resolver) passTo(from visit, target string) (bool, error) {
 	switch r.seen[target] {
 	case foundHere:
 		step.Next = append(step.Next, target)
+	case foundOnSharingServer:
+		step.Colleagues = append(step.Colleagues, target)
+		fallthrough
 	case foundElsewhere:
 		step.Leaves = true
 		step.Remote = append(step.Remote, target)
@@ -156,8 +160,9 @@ func (r *resolver) account(v visit) (bool, error) {
 	v.owns = false
 	v.member = false
 	v.behind = a.Address
-	_, err = r.c.Row("SELECT keep, targets FROM forward WHERE account_id = ?", func(st *sqlite.Stmt) {
+	_, err = r.c.Row("SELECT keep, targets, local_only FROM forward WHERE account_id = ?", func(st *sqlite.Stmt) {
 		step.Keeps = st.ColumnBool(0) || slices.Contains(r.stranded, a.Address)
+		step.LocalOnly = st.ColumnBool(2)
 		r.forwards = append(r.forwards, forwarding{v, strings.Fields(st.ColumnText(1))})
 	}, a.ID)
 	if err != nil {
@@ -205,7 +210,7 @@ func (r *resolver) domain(v visit) (bool, error) {
 		return false, err
 	}
 	if !hosted {
-		return r.remote(v), nil
+		return r.remote(v, foundElsewhere), nil
 	}
 
 	switch elsewhere, err := r.isElsewhere(v.address); {
@@ -213,7 +218,7 @@ func (r *resolver) domain(v visit) (bool, error) {
 		return false, err
 	case elsewhere:
 		r.out.Shared = v.address
-		return r.remote(v), nil
+		return r.remote(v, foundOnSharingServer), nil
 	}
 
 	switch owner, err := r.requestedOwner(v.address, p); {
@@ -246,12 +251,12 @@ func (r *resolver) domain(v visit) (bool, error) {
 }
 
 // remote adds an address of another mail system, and reports whether a hosted one has led to it.
-func (r *resolver) remote(v visit) bool {
+func (r *resolver) remote(v visit, where finding) bool {
 	r.out.Route = r.out.Route[:v.step]
 	if v.depth == 0 {
 		return false
 	}
-	r.seen[v.address] = foundElsewhere
+	r.seen[v.address] = where
 	r.out.Remote = append(r.out.Remote, v.address)
 	return true
 }

@@ -143,6 +143,8 @@ var schema = []engine.Step{
 	{Version: 54, Piece: 1221, SQL: []string{
 		`CREATE TABLE imported_password (account_id INTEGER PRIMARY KEY, hash TEXT NOT NULL) STRICT`,
 	}},
+	// See Forward.LocalOnly.
+	{Version: 57, Piece: 1, SQL: []string{`ALTER TABLE forward ADD COLUMN local_only INTEGER NOT NULL DEFAULT 0`}},
 }
 
 var tables = []engine.Table{

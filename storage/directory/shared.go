@@ -34,6 +34,7 @@ func (r *resolver) forwardToItself(f forwarding) error {
 	shared, err := isShared(r.c, DomainOf(f.from.address))
 	if shared {
 		r.out.Route[f.from.step].Leaves = true
+		r.out.Route[f.from.step].Twin = true
 		r.out.Remote = append(r.out.Remote, f.from.address)
 		r.out.Shared = f.from.address
 	}

@@ -22,7 +22,7 @@ type Account struct {
 	Address  string `json:"address"` // canonical: lower-case local part and domain
 	Name     string `json:"name,omitempty"`
 	Admin    bool   `json:"admin"`
-	Disabled bool   `json:"disabled"` // may not log in; mail is still accepted
+	Disabled bool   `json:"disabled"` // may not log in or pass mail outside; mail is still accepted
 	// Service marks a program's account: it has no mailboxes and can log in only for SQL.
 	Service       bool      `json:"service"`
 	QuotaBytes    int64     `json:"quota_bytes"`    // 0: no limit

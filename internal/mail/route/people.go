@@ -98,8 +98,8 @@ func (r Route) Find(address string) Step {
 	return Step{}
 }
 
-// Stranded returns the accounts that keep no copy, although their forward reaches nobody or is refused by
-// a group.
+// Stranded returns the accounts that keep no copy, although their forward reaches nobody, is refused by
+// a group, or skips an outside address.
 func (r Route) Stranded() (addresses []string) {
 	onlyForwards := func(s Step) bool { return s.isAccount() && !s.Keeps }
 	if !slices.ContainsFunc(r, onlyForwards) {
@@ -114,8 +114,9 @@ func (r Route) Stranded() (addresses []string) {
 	}
 
 	reaching := r.leadingTo(func(s Step) bool { return s.Keeps || s.Leaves || s.isAccount() && refused[s.Address] })
+	skipping := r.leadingTo(Step.skips)
 	for _, s := range r {
-		if onlyForwards(s) && (refused[s.Address] || !reaching[s.Address]) {
+		if onlyForwards(s) && (refused[s.Address] || !reaching[s.Address] || s.LocalOnly && skipping[s.Address]) {
 			addresses = append(addresses, s.Address)
 		}
 	}

@@ -28,6 +28,11 @@ type Step struct {
 	Behind   string   `cbor:"-"` // the account whose forward has led here, unless a group lies between
 	Disabled bool     `cbor:"-"` // nobody can log in to Account
 	Masked   bool     `cbor:"-"` // the address is or was a masked one
+
+	LocalOnly  bool     `cbor:"-"` // the forward of Account leads to no outside address
+	Colleagues []string `cbor:"-"` // those of Remote that are on a server which shares a hosted domain
+	Twin       bool     `cbor:"-"` // Account forwards to its own mailbox on that server
+	Skipped    []string `cbor:"-"` // the outside addresses that it would lead to, but for a disabled account
 }
 
 // Kind says what a hosted address is. It is empty for one that gets no mail.

@@ -3,10 +3,12 @@
 package membership
 
 // Wildcard selects the accounts that a group's member *@DOMAIN stands for. It leaves out people
-// who have left, whose successors would get the group's mail. An address that is really called * is
+// who have left, whose successors would get the group's mail. A forward with only suspended targets leads to no successor.
+// An address that is really called * is
 // no wildcard.
 const Wildcard = `SELECT a.address, '*@' || d.name AS wildcard FROM domain d JOIN account a ON a.domain_id = d.id
-	WHERE NOT a.service AND NOT (a.disabled AND a.id IN (SELECT account_id FROM forward))
+	WHERE NOT a.service AND NOT (a.disabled AND a.id IN (SELECT account_id FROM forward f WHERE NOT f.local_only
+		OR EXISTS (SELECT 1 FROM domain h WHERE instr(f.targets || ' ', '@' || h.name || ' '))))
 	AND NOT EXISTS (SELECT 1 FROM account WHERE address = '*@' || d.name
 		UNION ALL SELECT 1 FROM alias WHERE address = '*@' || d.name
 		UNION ALL SELECT 1 FROM mail_group WHERE address = '*@' || d.name)`
