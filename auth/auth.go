@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/concurrent"
 	"trivet/storage"
 )
 
@@ -20,6 +21,9 @@ var (
 	ErrCredentials = errors.New("user name or password is wrong")
 	// ErrNoDomain is the [ErrCredentials] for a user name that is no address.
 	ErrNoDomain = fmt.Errorf("%w; the user name is the full address", ErrCredentials)
+	// ErrSingleFactor is the [ErrCredentials] for the right password of an account whose second factor
+	// rules it out for the service. Its text is the same, because only the administrator may learn that.
+	ErrSingleFactor = fmt.Errorf("%w", ErrCredentials)
 	// ErrDisabled means that the password is correct but the account is disabled.
 	ErrDisabled = errors.New("the account is disabled")
 	// ErrUnavailable means that this node cannot check credentials now; the client should retry.
@@ -28,13 +32,16 @@ var (
 	ErrMalformed = errors.New("malformed authentication message")
 	// ErrMechanism means that the mechanism is not supported.
 	ErrMechanism = errors.New("unknown authentication mechanism")
-	// ErrInsecure means that the mechanism would expose a secret on an unencrypted connection.
-	ErrInsecure = errors.New("the mechanism needs TLS")
+	// ErrInsecure means that the login would expose a secret or mail on an unencrypted connection.
+	ErrInsecure = errors.New("a login needs TLS")
 	// ErrRevoked means that a connection's credential, or a right that it used, was revoked.
 	ErrRevoked = errors.New("access was revoked")
 	// ErrThrottled means that there were too many failures. [ThrottledError] has the delay.
 	ErrThrottled = errors.New("too many failed logins")
 )
+
+// SingleFactorReason explains [ErrSingleFactor] in the node's log.
+const SingleFactorReason = "the password is right, but the account has a second factor, so this client needs an app password"
 
 // ThrottledError is an [ErrThrottled] with the time to wait before retrying.
 type ThrottledError struct {
@@ -63,12 +70,13 @@ type Identity struct {
 // Directory provides account data. [storage.Store] implements it.
 //
 // Credentials fails with KindNotFound or KindInvalid for an unknown address; any other kind means
-// that the lookup failed. OffersCRAM reports whether any account has CRAM-MD5 enabled and is called
-// for each greeting. All methods are called on the session's goroutine.
+// that the lookup failed. CRAMHolders is called for each greeting, and DeviceAccount for each one
+// without TLS. All methods are called on the session's goroutine.
 type Directory interface {
 	Credentials(ctx context.Context, address string) (storage.Credentials, error)
 	Account(ctx context.Context, id int64) (storage.Account, error)
-	OffersCRAM(ctx context.Context) bool
+	CRAMHolders(ctx context.Context) ([]storage.CRAMHolder, error)
+	DeviceAccount(ctx context.Context, remote netip.Addr) (storage.Account, error)
 }
 
 // Config configures an [Authenticator]. The zero value is usable.
@@ -90,10 +98,13 @@ type Config struct {
 
 	Imported ImportedPasswords // nil: imported hashes are checked, but never converted
 	Policy   func() Policy     // optional; called at each use
+}
 
-	// CRAMNetworks, if set, returns the networks to which CRAM-MD5 is offered. If there are none, it is
-	// offered to all.
-	CRAMNetworks func() []netip.Prefix
+// Policy holds the rules for logins that an administrator can change.
+type Policy struct {
+	LoginDomain  string         // completes a user name that has no domain
+	HideSCRAM    bool           // offer mail clients no SCRAM while imported hashes remain
+	CRAMNetworks []netip.Prefix // of the accounts with CRAM-MD5 that have none of their own
 }
 
 // Attempt describes one credential check, successful or not.
@@ -110,12 +121,14 @@ type Outcome string
 
 // The outcomes.
 const (
-	OutcomeSuccess     Outcome = "success"
-	OutcomeCredentials Outcome = "credentials"
-	OutcomeThrottled   Outcome = "throttled"
-	OutcomeDisabled    Outcome = "disabled"
-	OutcomeUnavailable Outcome = "unavailable"
-	OutcomeMalformed   Outcome = "malformed"
+	OutcomeSuccess      Outcome = "success"
+	OutcomeCredentials  Outcome = "credentials"
+	OutcomeThrottled    Outcome = "throttled"
+	OutcomeDisabled     Outcome = "disabled"
+	OutcomeUnavailable  Outcome = "unavailable"
+	OutcomeMalformed    Outcome = "malformed"
+	OutcomeInsecure     Outcome = "needs-tls"
+	OutcomeSingleFactor Outcome = "needs-app-password"
 )
 
 // Authenticator checks passwords for every protocol of a node. It is safe for
@@ -136,7 +149,7 @@ type Authenticator struct {
 	imported   ImportedPasswords
 	hashing    hashTurns
 	policy     func() Policy
-	cramFrom   func() []netip.Prefix
+	refused    concurrent.Map // fingerprint of the last password that got ErrSingleFactor, by refusedKey
 
 	connections *Connections
 }
@@ -154,9 +167,6 @@ func NewAuthenticator(directory Directory, cfg Config) *Authenticator {
 	}
 	if cfg.Policy == nil {
 		cfg.Policy = func() Policy { return Policy{} }
-	}
-	if cfg.CRAMNetworks == nil {
-		cfg.CRAMNetworks = func() []netip.Prefix { return nil }
 	}
 	if len(cfg.Secret) == 0 {
 		cfg.Secret = NewSecret()
@@ -180,7 +190,6 @@ func NewAuthenticator(directory Directory, cfg Config) *Authenticator {
 		imported:   cfg.Imported,
 		hashing:    hashTurns{running: make(chan struct{}, 1)},
 		policy:     cfg.Policy,
-		cramFrom:   cfg.CRAMNetworks,
 
 		connections: cfg.Connections,
 	}
@@ -318,10 +327,15 @@ type checker func() (storage.AppPassword, bool)
 // guess runs check unless the client is throttled. A slot is held from the throttle lookup until
 // the failure is counted, which limits how many concurrent guesses can slip through.
 func (a *Authenticator) guess(ctx context.Context, c Channel, cred credential, o offer, check checker) (Identity, error) {
+	singleFactor := false
 	id, err := a.decide(ctx, c, cred, a.newAttempt(c, cred, o), func() (storage.AppPassword, bool) {
 		used, ok := check() // a password that the service refuses fails like a wrong one
-		return used, ok && c.Service.admits(cred.Credentials, used.Name == "")
+		admitted := ok && c.Service.admits(cred.Credentials, used.Name == "")
+		singleFactor = ok && !admitted && cred.known && c.Service.admits(cred.Credentials, false)
+		return used, admitted
 	})
+	err = a.explain(err, refusedKey{cred.AccountID, c.Service}, o.secret, singleFactor)
+
 	attempt := Attempt{Remote: c.Remote, Service: c.Service, Outcome: outcome(err)}
 	if cred.known {
 		attempt.Account, attempt.Address = cred.AccountID, cred.Address
@@ -332,6 +346,25 @@ func (a *Authenticator) guess(ctx context.Context, c Channel, cred credential, o
 		err = ErrNoDomain
 	}
 	return id, err
+}
+
+type refusedKey struct {
+	account int64
+	service Service
+}
+
+// explain returns [ErrSingleFactor] in place of ErrCredentials if a password was right. It remembers the
+// password's fingerprint, because a client repeats it, and a repeat is refused unchecked.
+func (a *Authenticator) explain(err error, key refusedKey, fingerprint uint64, singleFactor bool) error {
+	if singleFactor && fingerprint != 0 {
+		a.refused.Store(key, fingerprint)
+	}
+
+	last, _ := a.refused.Load(key)
+	if err == ErrCredentials && (singleFactor || last == fingerprint) {
+		return ErrSingleFactor
+	}
+	return err
 }
 
 func (a *Authenticator) decide(ctx context.Context, c Channel, cred credential, try attempt, check checker) (Identity, error) {
@@ -392,6 +425,10 @@ func outcome(err error) Outcome {
 		return OutcomeUnavailable
 	case errors.Is(err, ErrMalformed):
 		return OutcomeMalformed
+	case errors.Is(err, ErrInsecure):
+		return OutcomeInsecure
+	case errors.Is(err, ErrSingleFactor):
+		return OutcomeSingleFactor
 	default:
 		return OutcomeCredentials
 	}

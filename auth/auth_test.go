@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"strings"
 	"sync"
 	"testing"
@@ -39,13 +40,17 @@ func (d *directory) Account(_ context.Context, id int64) (storage.Account, error
 	return storage.Account{}, &storage.Error{Op: "account", Kind: storage.KindNotFound}
 }
 
-func (d *directory) OffersCRAM(context.Context) bool {
+func (d *directory) CRAMHolders(context.Context) (all []storage.CRAMHolder, _ error) {
 	for _, c := range d.accounts {
 		if len(c.CRAM) > 0 {
-			return true
+			all = append(all, storage.CRAMHolder{AccountID: c.AccountID, Address: c.Address})
 		}
 	}
-	return false
+	return all, nil
+}
+
+func (d *directory) DeviceAccount(context.Context, netip.Addr) (storage.Account, error) {
+	return storage.Account{}, &storage.Error{Op: "device", Kind: storage.KindNotFound}
 }
 
 const (

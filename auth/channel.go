@@ -17,8 +17,8 @@ type Channel struct {
 	// TLS is the established TLS connection, or nil. It must come from [ServerTLS] to support
 	// tls-server-end-point binding.
 	TLS *tls.Conn
-	// Secure reports that the connection is safe from eavesdropping, by TLS or because it is local
-	// (see [Loopback]). PLAIN and LOGIN require it.
+	// Secure reports that the connection is safe from eavesdropping, by TLS or because it is
+	// [Protected]. Otherwise only old devices can log in.
 	Secure bool
 	// BindingUnlisted omits SCRAM-SHA-256-PLUS from Mechanisms but still accepts it. Some clients,
 	// such as mutt with GNU SASL, pick the strongest listed mechanism and give up when it fails.

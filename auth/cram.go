@@ -96,7 +96,7 @@ func cramResponse(challenge []byte) step {
 		if i < 0 {
 			return nil, nil, ErrMalformed
 		}
-		cred, err := e.auth.lookup(e.ctx, string(response[:i]))
+		cred, err := e.auth.lookupFor(e.ctx, e.channel, string(response[:i]))
 		if err != nil {
 			return nil, nil, err
 		}

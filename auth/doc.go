@@ -5,7 +5,8 @@
 // password guessing.
 //
 // A [Channel] describes the client's connection: its SCRAM channel binding (tls-exporter, RFC 9266,
-// or tls-server-end-point, RFC 5929), whether PLAIN and LOGIN are allowed, and the service.
+// or tls-server-end-point, RFC 5929), whether it is secure, and the service. An insecure channel admits
+// only registered devices and accounts with CRAM-MD5, each from its networks.
 //
 // A password is stored as a SCRAM-SHA-256 verifier (RFC 5802, RFC 7677), which also serves PLAIN.
 // Nonexistent users get a stable salt and take the same time to check, so that clients cannot

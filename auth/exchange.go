@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"net/netip"
-	"slices"
 	"strings"
 )
 
@@ -24,47 +22,6 @@ const (
 // MaxMessageLength limits one client message in an exchange, in bytes.
 const MaxMessageLength = 4096
 
-// Mechanisms returns the SASL mechanisms to advertise on a channel, best first.
-func (a *Authenticator) Mechanisms(ctx context.Context, c Channel) []string {
-	offered := a.challenges(ctx, c)
-	if c.Secure {
-		passwords, tokens := a.offers(ctx)
-		if passwords && c.Service != ServiceSQL {
-			offered = nil // LDAP needs the plaintext, and clients pick the best listed
-		}
-		offered = append(offered, MechanismPlain, MechanismLogin)
-		if tokens {
-			offered = append(offered, MechanismOAuthBearer, MechanismXOAuth2)
-		}
-	}
-	return offered
-}
-
-// challenges returns the offered mechanisms that do not send the password.
-func (a *Authenticator) challenges(ctx context.Context, c Channel) (offered []string) {
-	if a.hidesChallenges(ctx, c) {
-		return nil
-	}
-
-	if c.bound() && !c.BindingUnlisted {
-		offered = append(offered, MechanismSCRAMPlus)
-	}
-	offered = append(offered, MechanismSCRAM)
-	if a.offersCRAM(ctx, c) {
-		offered = append(offered, MechanismCRAM)
-	}
-	return offered
-}
-
-// offersCRAM reports whether CRAM-MD5 is listed on a channel. Clients such as curl choose it and try nothing
-// else, so they fail for an account that lacks it. A client that is set to it can use it unlisted.
-func (a *Authenticator) offersCRAM(ctx context.Context, c Channel) bool {
-	networks := a.cramFrom()
-	remote, _ := addressOf(c.Remote) // no network contains the zero address
-	named := slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(remote) })
-	return (named || len(networks) == 0) && a.directory.OffersCRAM(ctx)
-}
-
 // Exchange is one attempt to log in by SASL (RFC 4422). It is a sasl.Server of
 // go-sasl, for one goroutine. A nil response to the first Next means that the
 // client sent no initial response.
@@ -82,25 +39,28 @@ type Exchange struct {
 type step func(e *Exchange, response []byte) (challenge []byte, next step, err error)
 
 // Start begins an exchange with a mechanism, whose name is case-insensitive. ctx covers the whole
-// exchange. Start fails with [ErrMechanism] for an unsupported mechanism and with [ErrInsecure] if
-// the mechanism needs a secure channel.
+// exchange. Start fails with [ErrMechanism] for an unsupported mechanism. On an insecure channel, the
+// exchange fails with [ErrInsecure] as early as it can tell that the account needs TLS.
 func (a *Authenticator) Start(ctx context.Context, mechanism string, c Channel) (*Exchange, error) {
 	e := &Exchange{auth: a, ctx: ctx, channel: c, limit: MaxMessageLength}
-	switch strings.ToUpper(mechanism) {
+	mechanism = strings.ToUpper(mechanism)
+	allowed := c.Secure
+
+	switch mechanism {
 	case MechanismPlain:
 		e.step = plainMessage
 	case MechanismLogin:
 		e.step = loginUser
 	case MechanismSCRAM:
-		e.step = scramFirst
-		e.channel.BindingUnlisted = c.BindingUnlisted || a.hidesChallenges(ctx, c)
+		e.step, allowed = scramFirst, true // its first message has the user name, and no secret
+		e.channel.BindingUnlisted = c.BindingUnlisted || !a.offersSCRAM(ctx, c)
 	case MechanismSCRAMPlus:
 		if !c.bound() {
 			return nil, ErrMechanism
 		}
 		e.step = scramPlusFirst
 	case MechanismCRAM:
-		e.step = cramChallenge
+		e.step, allowed = cramChallenge, c.Secure || a.offersCRAM(ctx, c)
 	case MechanismOAuthBearer, MechanismXOAuth2:
 		if _, tokens := a.offers(ctx); !tokens {
 			return nil, ErrMechanism
@@ -109,11 +69,9 @@ func (a *Authenticator) Start(ctx context.Context, mechanism string, c Channel) 
 	default:
 		return nil, ErrMechanism
 	}
-	switch strings.ToUpper(mechanism) {
-	case MechanismPlain, MechanismLogin, MechanismOAuthBearer, MechanismXOAuth2:
-		if !c.Secure {
-			return nil, ErrInsecure
-		}
+
+	if !allowed {
+		e.step = refusal(mechanism)
 	}
 	return e, nil
 }

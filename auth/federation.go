@@ -118,9 +118,10 @@ func (a *Authenticator) vouched(
 	switch {
 	case err != nil:
 		return claimed, err
-	case !cred.known, claimed.known && claimed.AccountID != cred.AccountID,
-		!service.admits(cred.Credentials, v.proof().singleFactor):
+	case !cred.known, claimed.known && claimed.AccountID != cred.AccountID, !service.admits(cred.Credentials, false):
 		return claimed, ErrCredentials
+	case !service.admits(cred.Credentials, v.proof().singleFactor):
+		return claimed, ErrSingleFactor
 	}
 	return cred, nil
 }

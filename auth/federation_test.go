@@ -58,7 +58,9 @@ func TestFederationKeepsLocalRules(t *testing.T) {
 	f.Must(f.SetDisabled(ctx, ann.Address, true))
 	try("remote", ErrDisabled)
 
-	_, err := a.Start(ctx, MechanismXOAuth2, c)
+	e, err := a.Start(ctx, MechanismXOAuth2, c)
+	f.Must(err)
+	_, _, err = e.Next(nil)
 	if !errors.Is(err, ErrInsecure) || slices.Contains(a.Mechanisms(ctx, c), MechanismXOAuth2) {
 		t.Errorf("tokens are taken without TLS: %v", err)
 	}

@@ -18,24 +18,24 @@ type ImportedPasswords interface {
 	Holders(ctx context.Context) ([]string, error)
 }
 
-// Policy holds the rules that help people who come from another server.
-type Policy struct {
-	LoginDomain string // completes a user name that has no domain
-	HideSCRAM   bool   // offer mail clients neither SCRAM nor CRAM-MD5 while imported hashes remain
-}
-
 const (
 	maxHashWait    = 20 * time.Second // for a turn to check a hash
 	maxConvertWait = 2 * time.Second  // the login succeeds without the conversion
 )
 
-// hidesChallenges reports whether a channel is offered only mechanisms that send the password, which a hash needs.
-func (a *Authenticator) hidesChallenges(ctx context.Context, c Channel) bool {
-	if a.imported == nil || c.Service == ServiceSQL || !a.policy().HideSCRAM {
+// hidesSCRAM reports whether mail clients must send the password itself, because hashes remain.
+func (a *Authenticator) hidesSCRAM(ctx context.Context) bool {
+	if a.imported == nil || !a.policy().HideSCRAM {
 		return false
 	}
 	holders, err := a.imported.Holders(ctx)
 	return err == nil && len(holders) > 0
+}
+
+// hasOnlyHash reports whether SCRAM cannot work for [Channel.User], who has a hash and no app password for the service.
+func (a *Authenticator) hasOnlyHash(ctx context.Context, c Channel) bool {
+	cred, err := a.lookup(ctx, c.User)
+	return err == nil && cred.ImportedHash != "" && len(cred.candidates(c.Service)) == 1
 }
 
 // importedPassword checks a password of an account that has an imported hash, and converts that if it matches.

@@ -16,7 +16,7 @@ import (
 
 // History tells the throttle of earlier logins and passwords. [storage.Store] implements it.
 type History interface {
-	KnowsLogin(ctx context.Context, l storage.GoodLogin) (bool, error)
+	LoginsFrom(ctx context.Context, network netip.Prefix) ([]int64, error)
 	FormerPasswords(ctx context.Context, account int64) ([][]byte, error)
 }
 
@@ -95,13 +95,21 @@ func (a *Authenticator) throttled(ctx context.Context, c Channel, account int64,
 
 // hasLoggedIn reports whether an account is known to have logged in from a client's network.
 func (a *Authenticator) hasLoggedIn(ctx context.Context, remote net.Addr, account int64) bool {
+	return slices.Contains(a.loginsFrom(ctx, remote), account)
+}
+
+// loginsFrom returns the accounts that are known to have logged in from a client's network.
+func (a *Authenticator) loginsFrom(ctx context.Context, remote net.Addr) []int64 {
 	ip, ok := addressOf(remote)
 	if !ok || a.history == nil {
-		return false
+		return nil
 	}
 
-	known, err := a.history.KnowsLogin(ctx, storage.GoodLogin{Network: storage.Network(ip), Account: account})
-	return known && err == nil
+	accounts, err := a.history.LoginsFrom(ctx, storage.Network(ip))
+	if err != nil {
+		return nil
+	}
+	return accounts
 }
 
 func (a *Authenticator) offend(remote net.Addr) {

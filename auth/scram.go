@@ -74,7 +74,7 @@ func (e *Exchange) scramChallenge(first string, binding scram.ChannelBinding) ([
 		if e.channel.User != "" {
 			user = e.channel.User // PostgreSQL's drivers write nothing here, or *
 		}
-		attempt.cred, lookup = e.auth.lookup(e.ctx, user)
+		attempt.cred, lookup = e.auth.lookupFor(e.ctx, e.channel, user)
 		return attempt.cred.verifier, lookup
 	})
 	switch {

@@ -26,8 +26,11 @@ func TestApartPassword(t *testing.T) {
 	for _, service := range []Service{ServiceIMAP, ServiceSubmission, ServiceSQL, ""} {
 		a := NewAuthenticator(d, Config{})
 		c := Channel{Remote: at("192.0.2.1"), Secure: true, Service: service}
-		if _, err := a.Password(t.Context(), c, ann, word); !errors.Is(err, ErrCredentials) {
-			t.Errorf("%s: its own password: %v", service, err)
+		for _, password := range []string{word, "wrong", word} { // the third is a repeat
+			_, err := a.Password(t.Context(), c, ann, password)
+			if !errors.Is(err, ErrCredentials) || err.Error() != ErrCredentials.Error() || (outcome(err) == OutcomeSingleFactor) != (password == word) {
+				t.Errorf("%s with %q: %v, recorded as %s", service, password, err, outcome(err))
+			}
 		}
 		if id, err := a.Password(t.Context(), c, ann, program); err != nil || id.AppPassword != "phone" {
 			t.Errorf("%s: an app password: %+v, %v", service, id, err)

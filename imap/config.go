@@ -69,6 +69,7 @@ type Authenticator interface {
 	Mechanisms(ctx context.Context, c auth.Channel) []string
 	Password(ctx context.Context, c auth.Channel, user, password string) (auth.Identity, error)
 	Start(ctx context.Context, mechanism string, c auth.Channel) (*auth.Exchange, error)
+	RefuseInsecure(ctx context.Context, c auth.Channel, user string) error
 }
 
 // Config configures a Server. Store and Auth are required.

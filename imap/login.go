@@ -3,16 +3,16 @@ package imap
 import (
 	"trivet/auth"
 	"trivet/imap/internal/command"
+	"trivet/internal/protocol/mailconn"
 )
 
 // login answers LOGIN (RFC 9051 section 6.2.3).
 func (s *session) login(c *command.Call) error {
+	c.SP()
 	if !s.conn.Secure() {
-		// Refuse before reading the arguments, so that a password literal is never requested.
-		return command.No("PRIVACYREQUIRED", "Start TLS first")
+		return s.refuseInsecure(c)
 	}
 
-	c.SP()
 	user := c.AString()
 	c.SP()
 	password := c.AString()
@@ -29,6 +29,15 @@ func (s *session) login(c *command.Call) error {
 		return s.loginFailed(err)
 	}
 	return s.loginSucceeded(c, who)
+}
+
+// refuseInsecure answers LOGIN without TLS. It requests no literal, so that the client keeps its password.
+func (s *session) refuseInsecure(c *command.Call) error {
+	user := ""
+	if c.Peek() != '{' {
+		user = c.AString()
+	}
+	return command.No(loginCodes[s.conn.RefuseInsecure(user)], mailconn.NeedsTLS)
 }
 
 // loginSucceeded enters the authenticated state.

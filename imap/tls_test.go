@@ -82,7 +82,7 @@ func TestPasswordsNeedTLS(t *testing.T) {
 	c := f.dial()
 
 	caps := c.capabilities()
-	for name, want := range map[string]bool{"LOGINDISABLED": true, "STARTTLS": true, "AUTH=PLAIN": false, "AUTH=SCRAM-SHA-256": true} {
+	for name, want := range map[string]bool{"LOGINDISABLED": true, "STARTTLS": true, "AUTH=PLAIN": false, "AUTH=SCRAM-SHA-256": false} {
 		if slices.Contains(caps, name) != want {
 			t.Errorf("before TLS, %s: %v in %v", name, !want, caps)
 		}

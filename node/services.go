@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -97,9 +96,8 @@ func (n *Node) mailServices(open config.Listeners) ([]service, error) {
 		Imported: n.Store.ImportedPasswords,
 		Policy: func() auth.Policy {
 			s := n.Effective()
-			return auth.Policy{LoginDomain: string(s.LoginDomain), HideSCRAM: bool(s.HideSCRAM)}
+			return auth.Policy{LoginDomain: string(s.LoginDomain), HideSCRAM: bool(s.HideSCRAM), CRAMNetworks: s.CRAMNetworks}
 		},
-		CRAMNetworks: func() []netip.Prefix { return n.Effective().CRAMNetworks },
 	})
 
 	n.makeAccessServers(authenticator)

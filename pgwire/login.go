@@ -129,11 +129,11 @@ func (s *session) channel() auth.Channel {
 		c.Secure = true
 	}
 
-	c.Secure = c.Secure || auth.Loopback(c.Remote)
+	c.Secure = c.Secure || auth.Protected(s.conn)
 	return c
 }
 
-// authenticate authenticates the client with SCRAM.
+// authenticate authenticates the client, and makes the session end with its access.
 func (s *session) authenticate() error {
 	if s.server.cfg.Trusted {
 		return nil
@@ -141,13 +141,18 @@ func (s *session) authenticate() error {
 
 	channel := s.channel()
 	if !channel.Secure {
+		_ = s.server.cfg.Auth.RefuseInsecure(s.server.ctx, channel, s.user)
 		s.fatal("28000", "connections from elsewhere need TLS; use sslmode=require")
 		return errSessionEnded
 	}
 
-	err := s.exchangeSASL(channel)
+	err := s.checkPassword(channel)
 	switch {
 	case err == nil:
+		s.watch = s.identity.Watch(s.conn, func(cause error) {
+			s.askToEnd(cause.Error())
+			s.interrupt()
+		})
 		return nil
 	case errors.Is(err, auth.ErrThrottled), errors.Is(err, auth.ErrUnavailable), errors.Is(err, auth.ErrDisabled):
 		s.fatal("28000", err.Error())
@@ -157,19 +162,44 @@ func (s *session) authenticate() error {
 	return err
 }
 
-// exchangeSASL runs the SCRAM exchange. On success it sets the session's identity, and watches it so that
-// the session ends with its access.
-func (s *session) exchangeSASL(channel auth.Channel) error {
+// checkPassword sets the session's identity, by SCRAM wherever that can work.
+func (s *session) checkPassword(channel auth.Channel) error {
 	ctx, cancel := context.WithTimeout(s.server.ctx, loginTime)
 	defer cancel()
 
-	var mechanisms []string
-	for _, m := range s.server.cfg.Auth.Mechanisms(ctx, channel) {
-		if strings.HasPrefix(m, auth.MechanismSCRAM) {
-			mechanisms = append(mechanisms, m)
-		}
+	mechanisms := slices.DeleteFunc(s.server.cfg.Auth.Mechanisms(ctx, channel),
+		func(m string) bool { return !strings.HasPrefix(m, auth.MechanismSCRAM) })
+	if len(mechanisms) == 0 {
+		return s.askPassword(ctx, channel)
+	}
+	return s.exchangeSASL(ctx, channel, mechanisms)
+}
+
+// askPassword asks for the password itself, which an imported hash needs once.
+func (s *session) askPassword(ctx context.Context, channel auth.Channel) error {
+	s.send(&pgproto3.AuthenticationCleartextPassword{})
+	if err := s.flush(); err != nil {
+		return err
+	}
+	if err := s.backend.SetAuthType(pgproto3.AuthTypeCleartextPassword); err != nil {
+		return err
 	}
 
+	message, err := s.backend.Receive()
+	if err != nil {
+		return err
+	}
+	answer, ok := message.(*pgproto3.PasswordMessage)
+	if !ok {
+		return auth.ErrMalformed
+	}
+
+	s.identity, err = s.server.cfg.Auth.Password(ctx, channel, s.user, answer.Password)
+	return err
+}
+
+// exchangeSASL runs the SCRAM exchange.
+func (s *session) exchangeSASL(ctx context.Context, channel auth.Channel, mechanisms []string) error {
 	s.send(&pgproto3.AuthenticationSASL{AuthMechanisms: mechanisms})
 	if err := s.flush(); err != nil {
 		return err
@@ -221,11 +251,6 @@ func (s *session) exchangeSASL(channel auth.Channel) error {
 	}
 
 	s.identity = e.Identity()
-	s.watch = s.identity.Watch(s.conn, func(cause error) {
-		s.askToEnd(cause.Error())
-		s.interrupt()
-	})
-
 	s.send(&pgproto3.AuthenticationSASLFinal{Data: challenge})
 	return nil
 }

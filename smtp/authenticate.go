@@ -17,6 +17,7 @@ import (
 type Authenticator interface {
 	Mechanisms(ctx context.Context, c auth.Channel) []string
 	Start(ctx context.Context, mechanism string, c auth.Channel) (*auth.Exchange, error)
+	RefuseInsecure(ctx context.Context, c auth.Channel, user string) error
 }
 
 // maxAuthLine is the length of a SASL line that RFC 4954 section 4.2 requires servers to accept.
@@ -33,12 +34,13 @@ var authReplies = []struct {
 	{auth.ErrMalformed, newReply(501, 5, 5, 2, "Malformed authentication response")},
 	{auth.ErrMechanism, newReply(504, 5, 5, 4, "Unrecognized authentication mechanism")},
 	{auth.ErrInsecure,
-		newReply(538, 5, 7, 11, "Encryption required for this mechanism; send STARTTLS first")},
+		newReply(538, 5, 7, 11, "A login needs TLS; switch on STARTTLS or TLS in the mail client")},
 	{auth.ErrUnavailable, newReply(454, 4, 7, 0, "Temporary authentication failure, try again")},
 }
 
 var (
 	errNeedAuth     = newReply(530, 5, 7, 0, "Authentication required")
+	errNeedTLS      = newReply(530, 5, 7, 0, "Authentication required, which needs STARTTLS first")
 	errAuthAlready  = newReply(503, 5, 5, 1, "Already authenticated")
 	errAuthNotNow   = newReply(503, 5, 5, 1, "AUTH is not allowed during a mail transaction")
 	errAuthArgument = newReply(501, 5, 5, 4, "Syntax: AUTH mechanism [initial-response]")
@@ -50,13 +52,30 @@ var (
 
 // channel describes the connection to package auth.
 func (s *session) channel() auth.Channel {
-	remote := s.connection.conn.RemoteAddr()
 	return auth.Channel{
-		Remote:          remote,
+		Remote:          s.connection.conn.RemoteAddr(),
 		TLS:             s.connection.tls,
-		Secure:          s.connection.tls != nil || auth.Loopback(remote),
+		Secure:          s.connection.tls != nil || auth.Protected(s.connection.conn),
 		Service:         auth.ServiceSubmission,
 		BindingUnlisted: true, // for clients that read only the last of authLines
+	}
+}
+
+// needLogin returns the refusal of mail from a client that has not logged in.
+func (s *session) needLogin() *reply {
+	if s.channel().Secure {
+		return errNeedAuth
+	}
+	return errNeedTLS
+}
+
+func isNeedLogin(r *reply) bool { return r == errNeedAuth || r == errNeedTLS }
+
+// noteMissingTLS records a mail client that leaves without TLS. If it is offered no mechanism, it tries none.
+func (c *connection) noteMissingTLS() {
+	s := c.session
+	if s.isSubmission() && s.helo != "" && s.identity.AccountID == 0 && c.failedLogins == 0 && !s.channel().Secure {
+		_ = s.server.cfg.Auth.RefuseInsecure(s.server.ctx, s.channel(), "")
 	}
 }
 
@@ -173,9 +192,12 @@ func decodeResponse(text []byte) ([]byte, bool) {
 // the server's side does not count.
 func (c *connection) loginFailed(mechanism string, err error) *reply {
 	r := c.session.authReply(err)
-	c.session.server.log.LogAttrs(c.session.server.ctx, slog.LevelInfo, "login failed",
-		slog.String("session", c.session.id), slog.String("mechanism", mechanism), slog.String("remote",
-			c.session.remote.String()), slog.Int("code", r.Code), slog.String("reply", r.Message))
+	attrs := []slog.Attr{slog.String("session", c.session.id), slog.String("mechanism", mechanism),
+		slog.String("remote", c.session.remote.String()), slog.Int("code", r.Code), slog.String("reply", r.Message)}
+	if errors.Is(err, auth.ErrSingleFactor) {
+		attrs = append(attrs, slog.String("reason", auth.SingleFactorReason))
+	}
+	c.session.server.log.LogAttrs(c.session.server.ctx, slog.LevelInfo, "login failed", attrs...)
 
 	if errors.Is(err, auth.ErrUnavailable) {
 		return r

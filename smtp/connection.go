@@ -294,6 +294,7 @@ func (c *connection) Close() error {
 	}
 
 	c.closed = true
+	c.noteMissingTLS()
 	c.login.Release()
 	if c.closing {
 		c.linger()

@@ -17,7 +17,7 @@ func (c *connection) mail(arg []byte) ([]byte, *reply) {
 		return nil, errNested // RFC 5321 section 4.1.4
 	}
 	if c.session.isSubmission() && c.session.identity.AccountID == 0 && !c.session.logInDevice() {
-		return nil, errNeedAuth // RFC 6409 section 4.3
+		return nil, c.session.needLogin() // RFC 6409 section 4.3
 	}
 
 	from, params, refusal := parseMail(arg)

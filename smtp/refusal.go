@@ -32,7 +32,7 @@ func (s *session) reportRefusal(r *reply, to submit.Recipient, b *body) {
 
 	refusal := Refusal{Sender: s.sender.Path.String(), Recipient: to.Path.String(),
 		Account: s.identity.AccountID, Remote: s.remote.String(),
-		Code: strconv.Itoa(r.Code), Reply: r.Message, Anonymous: r == errNeedAuth}
+		Code: strconv.Itoa(r.Code), Reply: r.Message, Anonymous: isNeedLogin(r)}
 	if b != nil {
 		refusal.Subject, refusal.Author = b.subject, b.author
 	}
@@ -52,7 +52,7 @@ func (s *session) reportBadMail(r *reply, arg []byte) {
 	}
 
 	from, _, _ := parseMail(arg) // a malformed path is reported as an empty one
-	if r != errNeedAuth {
+	if !isNeedLogin(r) {
 		from = s.qualify(from)
 	} else if !s.server.anonymous.take(networkOf(s.remote), from.String(), s.server.cfg.Clock()) {
 		return

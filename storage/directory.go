@@ -10,6 +10,7 @@ type (
 	ListSelection  = directory.Selection
 	ListTotals     = directory.Totals
 	Verifier       = directory.Verifier
+	CRAMHolder     = directory.CRAMHolder
 	Credentials    = directory.Credentials
 	Device         = directory.Device
 	NewAccount     = directory.NewAccount

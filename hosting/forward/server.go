@@ -17,6 +17,7 @@ import (
 	"trivet/hosting/pace"
 	"trivet/hosting/proxy"
 	"trivet/internal/base/concurrent"
+	"trivet/internal/base/plaintext"
 	"trivet/storage"
 )
 
@@ -63,6 +64,8 @@ var (
 	errLogin   = errors.New("log in with your address and password")
 	errRequest = errors.New("this is a proxy: send CONNECT HOST:PORT, or a whole http:// URL")
 	errBusy    = errors.New("this account has too many connections")
+
+	errNeedsTLS = denial("a login needs TLS; use the listener proxy-tls, or have this device registered with 'trivet device add'")
 )
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -97,16 +100,30 @@ func (s *Server) authenticate(
 	if s.cfg.Policy(r.Context()) == nil {
 		return who, identity, errOff
 	}
-	if r.TLS == nil && egress.IsPublic(client) {
-		return who, identity, denial("from the internet, this proxy needs TLS")
+
+	var device storage.Account // if it has an ID, only this account may log in
+	if r.TLS == nil && !isProtected(r) {
+		if device, err = s.cfg.Store.DeviceAccount(r.Context(), client); err != nil {
+			return who, identity, errNeedsTLS
+		}
 	}
+
 	login := r.WithContext(r.Context())
 	login.Header = http.Header{"Authorization": r.Header["Proxy-Authorization"]}
 	who, identity, err = s.cfg.Login(login, client, auth.ServiceProxy)
-	if err == nil && who.ID == 0 {
+	switch {
+	case err == nil && who.ID == 0:
 		err = errLogin
+	case err == nil && device.ID != 0 && device.ID != who.ID:
+		err = errNeedsTLS
 	}
 	return who, identity, err
+}
+
+// isProtected reports whether a request is local, or a trusted proxy has ended its TLS.
+func isProtected(r *http.Request) bool {
+	_, proxied := r.Context().Value(http.LocalAddrContextKey).(plaintext.BehindTLS)
+	return proxied || plaintext.Allowed(r)
 }
 
 // normalize sets the request URL's host to the HOST:PORT that is checked and dialled, and returns

@@ -17,6 +17,8 @@ type (
 		// Only the verifier is sent, not the password.
 		Verifier storage.Verifier `json:"verifier"`
 		CRAM     []byte           `json:"cram,omitempty"`
+		// CRAMNetworks are those from which the device connects, separated by commas. Without them, the account keeps its own.
+		CRAMNetworks string `json:"cram_networks,omitempty"`
 	}
 	DisableChange struct {
 		Address  string `json:"address"`

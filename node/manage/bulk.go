@@ -115,7 +115,6 @@ type plan struct {
 
 	invitations *invitation.Service
 
-	hashes       int                 // how many are imported
 	listed       map[string]bool     // the addresses of all rows
 	aliasTargets map[string][]string // by alias
 	further      []furtherAddress
@@ -156,10 +155,6 @@ func (d *Directory) provision(
 				"with --skip-invalid", p.result.Skipped, len(all))
 		}
 		return Provisioned{}, control.Invalid(opProvision, "%s", problems)
-	}
-	if p.hashes > 0 && !d.Effective().HideSCRAM {
-		p.result.Warnings = append(p.result.Warnings, "a hash needs one login with the password itself; "+
-			"for programs that prefer SCRAM, such as mbsync, run 'trivet policy set hide-scram on'")
 	}
 	if o.DryRun || len(p.changes) == 0 {
 		return p.result, nil

@@ -105,7 +105,6 @@ func (p *plan) planOldPassword(ctx context.Context, c *Change, change *storage.A
 	switch {
 	case old.hash != "":
 		change.ImportedHash = old.hash
-		p.hashes++
 	case old.verifier != nil:
 		change.Verifier = old.verifier
 	default:

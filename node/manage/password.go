@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/egress"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -20,13 +21,7 @@ type AppPassword struct {
 }
 
 func (d *Directory) setPassword(ctx context.Context, in PasswordChange) (storage.Account, error) {
-	var err error
-	if len(in.CRAM) > 0 {
-		err = d.Store.SetPasswordCRAM(ctx, in.Address, in.Verifier, in.CRAM)
-	} else {
-		err = d.Store.SetPassword(ctx, in.Address, in.Verifier)
-	}
-	if err != nil {
+	if err := d.storePassword(ctx, in); err != nil {
 		return storage.Account{}, err
 	}
 	account, err := d.Store.AccountByAddress(ctx, in.Address)
@@ -34,6 +29,23 @@ func (d *Directory) setPassword(ctx context.Context, in PasswordChange) (storage
 		return account, err
 	}
 	return account, d.endWebSessions(ctx, account.ID)
+}
+
+func (d *Directory) storePassword(ctx context.Context, in PasswordChange) error {
+	const op = "set a password"
+
+	var networks egress.Networks
+	if err := networks.Set(in.CRAMNetworks); err != nil {
+		return control.Invalid(op, "%v", err)
+	}
+
+	switch {
+	case len(in.CRAM) > 0:
+		return d.Store.SetPasswordCRAM(ctx, in.Address, in.Verifier, in.CRAM, networks...)
+	case len(networks) > 0:
+		return control.Invalid(op, "networks need CRAM-MD5; switch it on, or leave them out")
+	}
+	return d.Store.SetPassword(ctx, in.Address, in.Verifier)
 }
 
 // endWebSessions logs all browsers of an account out.

@@ -79,7 +79,7 @@ func New(version string) *Metrics {
 		}, []string{"method", "result"}),
 		logins: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "trivet_logins_total",
-			Help: "Attempts to log in: success, credentials, throttled, disabled, unavailable or malformed.",
+			Help: "Attempts to log in: success, credentials, needs-tls, needs-app-password, throttled, disabled, unavailable or malformed.",
 		}, []string{"outcome"}),
 	}
 	m.results = prometheus.NewCounterVec(prometheus.CounterOpts{

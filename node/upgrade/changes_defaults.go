@@ -19,6 +19,9 @@ func (t *trial) defaults(ctx context.Context, original datadir.Dir) error {
 	}
 
 	t.report("heartbeat was not checked", t.absentHeartbeat(original))
+	if err := t.logins(ctx, original); err != nil {
+		return err
+	}
 	if err := t.absentSpamSettings(ctx); err != nil {
 		return err
 	}

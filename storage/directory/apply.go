@@ -27,6 +27,7 @@ type (
 		Address  string   `cbor:"1,keyasint"`
 		Verifier Verifier `cbor:"2,keyasint"`
 		CRAM     []byte   `cbor:"3,keyasint,omitempty"`
+		Networks string   `cbor:"4,keyasint,omitempty"` // of CRAM-MD5, separated by spaces
 	}
 	setDisabled struct {
 		Address  string `cbor:"1,keyasint"`
@@ -226,9 +227,12 @@ func dropAccount(t *engine.Tx, address string) error {
 	return noteAddressVacated(t, address, id)
 }
 
-// Layout implements [engine.Layered]. Layout 2 can enable CRAM-MD5.
+// Layout implements [engine.Layered]. Layout 2 can enable CRAM-MD5, and layout 3 names its networks.
 func (b setPassword) Layout() uint8 {
-	if len(b.CRAM) > 0 {
+	switch {
+	case b.Networks != "":
+		return 3
+	case len(b.CRAM) > 0:
 		return 2
 	}
 	return 1
@@ -258,7 +262,7 @@ func applySetPassword(t *engine.Tx, b setPassword) (any, error) {
 		return nil, err
 	}
 	Revoke(t, id)
-	return nil, setCRAM(t, id, b.CRAM)
+	return nil, setCRAM(t, id, b.CRAM, b.Networks)
 }
 
 func applySetDisabled(t *engine.Tx, b setDisabled) (any, error) {

@@ -190,16 +190,7 @@ func (s *Store) RemoveAccount(ctx context.Context, address string) error {
 // old password. App passwords remain valid.
 func (s *Store) SetPassword(ctx context.Context, address string, v Verifier) error {
 	return DecideFor(ctx, s.engine, kindSetPassword, address, func(a string) any {
-		return setPassword{a, v, nil}
-	})
-}
-
-// SetPasswordCRAM is like SetPassword but enables CRAM-MD5 with the given secret.
-func (s *Store) SetPasswordCRAM(
-	ctx context.Context, address string, v Verifier, secret []byte,
-) error {
-	return DecideFor(ctx, s.engine, kindSetPassword, address, func(a string) any {
-		return setPassword{a, v, secret}
+		return setPassword{Address: a, Verifier: v}
 	})
 }
 

@@ -46,7 +46,7 @@ type Store struct {
 
 	resolved memo.Cache[string, Recipient]
 	signing  memo.Cache[string, []DKIMKey] // parsing an RSA key costs more than signing
-	cram     memo.Cache[struct{}, bool]
+	cram     memo.Cache[struct{}, []CRAMHolder]
 
 	hashHolders memo.Cache[struct{}, []string]
 }
@@ -87,7 +87,7 @@ var kindCreateAccount = engine.Declare(&commands, 3, applyCreateAccount).
 	Since(1, 3).Changing(Changed)
 var kindRemoveAccount = engine.Declare(&commands, 4, applyRemoveAccount).
 	Since(1).Changing(Changed).Freeing()
-var kindSetPassword = engine.Declare(&commands, 5, applySetPassword).Since(1, 2).Changing(Changed)
+var kindSetPassword = engine.Declare(&commands, 5, applySetPassword).Since(1, 2, CRAMNetworksLevel).Changing(Changed)
 var kindSetDisabled = engine.Declare(&commands, 6, applySetDisabled).
 	Since(1).Changing(Changed).Freeing()
 var kindSetQuota = engine.Declare(&commands, 7, applySetQuota).

@@ -7,7 +7,6 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/base/memo"
 	"trivet/internal/base/printable"
 	"trivet/storage/engine"
 )
@@ -130,27 +129,4 @@ func applyRemoveAppPassword(t *engine.Tx, b removeAppPassword) (any, error) {
 			"see 'trivet account app-password list "+b.Address+"'")
 	}
 	return nil, err
-}
-
-// setCRAM stores an account's CRAM-MD5 secret, or deletes it if secret is empty.
-func setCRAM(t *engine.Tx, account int64, secret []byte) error {
-	if len(secret) == 0 {
-		_, err := t.DB.Exec("DELETE FROM cram_secret WHERE account_id = ?", account)
-		return err
-	}
-	_, err := t.DB.Exec("INSERT OR REPLACE INTO cram_secret (account_id, secret) VALUES (?, ?)",
-		account, secret)
-	return err
-}
-
-// OffersCRAM reports whether any account has CRAM-MD5 switched on.
-func (s *Store) OffersCRAM(ctx context.Context) bool {
-	offered, err := memo.Get(&s.cram, s.generation.Load(), struct{}{}, func() (found bool, err error) {
-		err = s.engine.Read(ctx, func(c *engine.Conn) (err error) {
-			found, err = c.Row("SELECT 1 FROM cram_secret LIMIT 1", nil)
-			return err
-		})
-		return found, err
-	})
-	return offered && err == nil
 }

@@ -2,6 +2,7 @@ package directory_test
 
 import (
 	"fmt"
+	"net/netip"
 	"testing"
 
 	"trivet/storage"
@@ -15,9 +16,12 @@ func TestLoginSecrets(t *testing.T) {
 	a := f.AddAccount("alice@example.org")
 	v := directory.Verifier{Salt: []byte("salt"), Iterations: 4096, StoredKey: []byte("stored"),
 		ServerKey: []byte("server")}
-	if f.OffersCRAM(ctx) {
-		t.Fatal("CRAM-MD5 is offered, and nobody has it")
+	holders := func() string {
+		all, err := f.CRAMHolders(ctx)
+		f.Must(err)
+		return fmt.Sprint(all)
 	}
+	f.Must(f.SetPasswordCRAM(ctx, a.Address, v, []byte("first"), netip.MustParsePrefix("192.0.2.0/24")))
 	f.Must(f.SetPasswordCRAM(ctx, a.Address, v, []byte("secret")))
 	f.Must(f.AddAppPassword(ctx, a.Address, "phone", "", v))
 	f.Must(f.AddAppPassword(ctx, a.Address, "printer", "smtp", v))
@@ -27,12 +31,12 @@ func TestLoginSecrets(t *testing.T) {
 		cr.AppPasswords[1].Scope != "smtp" || string(cr.AppPasswords[0].Verifier.Salt) != "salt" {
 		t.Fatalf("credentials: %+v", cr)
 	}
-	if !f.OffersCRAM(ctx) {
-		t.Fatal("CRAM-MD5 is not offered")
+	if got, want := holders(), fmt.Sprintf("[{%d alice@example.org [192.0.2.0/24]}]", a.ID); got != want {
+		t.Fatalf("after a second password, CRAM-MD5 is on for %s, want %s", got, want)
 	}
 	f.Must(f.SetPassword(ctx, a.Address, v))
 	if cr, err = f.Credentials(ctx, a.Address); err != nil || cr.CRAM != nil ||
-		len(cr.AppPasswords) != 2 || f.OffersCRAM(ctx) {
+		len(cr.AppPasswords) != 2 || holders() != "[]" {
 		t.Fatalf("after another password: %+v, %v", cr, err)
 	}
 	for _, refusal := range []struct {

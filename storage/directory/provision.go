@@ -102,7 +102,7 @@ func (c AccountChange) apply(t *engine.Tx) error {
 
 // ResetPassword gives an account a new password, and logs its browsers out.
 func ResetPassword(t *engine.Tx, id int64, address string, v Verifier) error {
-	if _, err := applySetPassword(t, setPassword{address, v, nil}); err != nil {
+	if _, err := applySetPassword(t, setPassword{Address: address, Verifier: v}); err != nil {
 		return err
 	}
 	_, err := applyEndWebSessions(t, endWebSessions{Account: id})

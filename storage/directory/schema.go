@@ -145,6 +145,8 @@ var schema = []engine.Step{
 	}},
 	// See Forward.LocalOnly.
 	{Version: 57, Piece: 1, SQL: []string{`ALTER TABLE forward ADD COLUMN local_only INTEGER NOT NULL DEFAULT 0`}},
+	// See CRAMHolder.Networks. They are separated by spaces.
+	{Version: 57, Piece: 20, SQL: []string{`ALTER TABLE cram_secret ADD COLUMN networks TEXT NOT NULL DEFAULT ''`}},
 }
 
 var tables = []engine.Table{

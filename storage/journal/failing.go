@@ -14,7 +14,7 @@ import (
 // have not succeeded since.
 func (s *Store) FailingLogins(ctx context.Context, service string) ([]JournalEntry, error) {
 	return engine.List(ctx, s.engine,
-		`SELECT address, remote FROM journal WHERE kind = ?1 AND account_id <> 0
+		`SELECT address, remote FROM journal WHERE kind = ?1 AND account_id <> 0 AND outcome <> 'needs-tls'
 		GROUP BY account_id, remote HAVING max(outcome = 'success')
 		AND sum(count) FILTER (WHERE service = ?2 AND outcome <> 'success' AND at > ?3) >= 3
 		AND max(at) FILTER (WHERE service = ?2 AND outcome <> 'success')

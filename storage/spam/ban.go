@@ -175,11 +175,10 @@ func (s *Store) HasLoggedIn(ctx context.Context, network netip.Prefix) (bool, er
 	return found, engine.ReadError("look for logins", err)
 }
 
-// KnowsLogin reports whether an account has logged in from a network.
-func (s *Store) KnowsLogin(ctx context.Context, l GoodLogin) (bool, error) {
-	found, err := engine.List(ctx, s.engine, "SELECT network FROM good_login WHERE network = ? AND account_id = ?",
-		engine.FirstText, l.Network.String(), l.Account)
-	return len(found) > 0, err
+// LoginsFrom returns the IDs of the accounts that have logged in from a network.
+func (s *Store) LoginsFrom(ctx context.Context, network netip.Prefix) ([]int64, error) {
+	return engine.List(ctx, s.engine, "SELECT account_id FROM good_login WHERE network = ?",
+		func(st *sqlite.Stmt) int64 { return st.ColumnInt64(0) }, network.String())
 }
 
 // RememberLogins records successful logins.

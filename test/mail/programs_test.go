@@ -72,8 +72,7 @@ func TestMailClients(t *testing.T) {
 		}
 
 		t.Run("beside CRAM-MD5", func(t *testing.T) {
-			w.Command("", "policy", "set", "cram-md5-networks", "192.0.2.17")
-			w.Command(password, "account", "password", "admin@"+domain, "--cram-md5", "--password-stdin")
+			w.Command(password, "account", "password", "admin@"+domain, "--cram-md5", "192.0.2.17", "--password-stdin")
 			for _, c := range all {
 				w.try(t, c)
 			}

@@ -84,7 +84,7 @@ func TestSubmissionBySwaks(t *testing.T) {
 	need.Program(t, "swaks")
 	n, trust := newSubmissionNode(t, "ann")
 	ann := "ann@" + domain
-	n.Command(password, "account", "password", ann, "--cram-md5", "--password-stdin")
+	n.Command(password, "account", "password", ann, "--cram-md5", "127.0.0.1", "--password-stdin")
 	c := harness.NewClient(t, "swaks")
 	send := func(subject string, args ...string) (string, error) {
 		out, err := c.Try("swaks", append([]string{"--ehlo", "client.example", "--from", ann, "--to", ann, "--header", "Subject: " + subject,
@@ -199,7 +199,7 @@ func TestSubmissionByCurlAndMsmtp(t *testing.T) {
 	need.Program(t, "curl")
 	n, trust := newSubmissionNode(t, "ann")
 	ann := "ann@" + domain
-	n.Command(password, "account", "password", ann, "--cram-md5", "--password-stdin")
+	n.Command(password, "account", "password", ann, "--cram-md5", "127.0.0.1", "--password-stdin")
 	c := harness.NewClient(t, "curl")
 	for name, url := range map[string]string{"starttls": "smtp://" + n.At("submission"), "implicit": "smtps://" + n.At("submissions")} {
 		letter := c.Write("letter-"+name, "From: "+ann+"\r\nSubject: curl "+name+"\r\n\r\nHello\r\n")
@@ -333,29 +333,24 @@ func TestCRAMForOneDeviceLetsOthersSend(t *testing.T) {
 			"--mail-rcpt", from, "--upload-file", c.Write("message", "From: "+from+"\r\n\r\ntext\r\n"))...)
 		return err == nil
 	}
-	enable := func() string {
-		cmd := n.Exec(t.Context(), "account", "password", "scanner@"+domain, "--cram-md5", "--password-stdin", "--data", n.Data)
-		cmd.Stdin = strings.NewReader(password)
-		out, _ := cmd.CombinedOutput()
-		return string(out)
-	}
-
-	harness.WantAll(t, enable(), "offered to everybody", "trivet policy set cram-md5-networks")
-	if sends("ann") {
-		t.Error("Ann's curl sends although CRAM-MD5 is offered to all, so this test shows nothing")
-	}
-
 	const device = "127.0.0.7"
 	need.Loopback(t, device)
+	scanner := []string{"--interface", device, "--login-options", "AUTH=CRAM-MD5"}
+
+	n.Command(password, "account", "password", "scanner@"+domain, "--cram-md5", "--password-stdin")
+	if !sends("ann") {
+		t.Error("Ann cannot send beside an account that has CRAM-MD5")
+	}
+
 	n.Command("", "policy", "set", "cram-md5-networks", device+", 2001:db8::/64")
-	if !sends("ann") || !sends("scanner", "--interface", device, "--login-options", "AUTH=CRAM-MD5") {
+	if !sends("ann") || !sends("scanner", scanner...) {
 		t.Error("Ann or the scanner cannot send under the policy")
 	}
-	harness.WantAll(t, enable(), "offered only to 127.0.0.7/32,2001:db8::/64")
-	findings, _ := n.Try("", "doctor", "--offline") // other findings may fail
-	harness.WantAll(t, string(findings), "offered only to 127.0.0.7/32")
 	harness.WantAll(t, string(n.Plain("settings", "export")), "cram-md5-networks = '127.0.0.7/32,2001:db8::/64'")
 
 	n.Command("", "policy", "remove", "cram-md5-networks")
-	harness.WantAll(t, enable(), "offered to everybody")
+	n.Command(password, "account", "password", "scanner@"+domain, "--password-stdin", "--cram-md5", device)
+	if !sends("ann") || !sends("scanner", scanner...) {
+		t.Error("Ann or the scanner cannot send with the scanner's own network")
+	}
 }

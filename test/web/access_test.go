@@ -192,10 +192,9 @@ func TestOrganizerHearsOfADeclinedRoom(t *testing.T) {
 func TestAdministratorHearsWhatASettingDoes(t *testing.T) {
 	t.Parallel()
 	n := harness.NewOffice(t, "ann@a.example", "bob@a.example")
-	n.Has(string(n.Plain("account", "password", "bob@a.example", "--cram-md5")), "offered to everybody")
-	n.Has(n.Visitor("admin@"+domain).Get("/admin/accounts/ann@a.example"), "offered to everybody")
+	n.Plain("account", "password", "bob@a.example", "--cram-md5")
 	findings, _ := n.Try("", "doctor", "--offline") // other checks fail without a DNS
-	n.Has(string(findings), "because of bob@a.example")
+	n.Has(string(findings), "switched on for bob@a.example")
 
 	n.Has(string(n.Plain("policy", "set", "empty-trash-after", "30d")), "720h", "!warning")
 	n.Has(string(n.Plain("policy", "set", "empty-trash-after", "1m")), "m stands for minutes")

@@ -25,6 +25,9 @@ var accountActions = map[string]action{
 	"account-password": {op: "account.password", subject: by("address"), scoped: true, input: func(c *call, f form) (any, error) {
 		v, err := c.verifierWithSalt(f)
 		in := object{"address": f.text("address"), "verifier": v}
+		if networks := f.text("cram_networks"); networks != "" {
+			in["cram_networks"] = networks
+		}
 		if err == nil && f.on("cram") {
 			in["cram"], err = auth.NewCRAMSecret(cmp.Or(c.Secret, f.Get("password")))
 		}

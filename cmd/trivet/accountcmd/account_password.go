@@ -2,36 +2,43 @@ package accountcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"trivet/auth"
 	"trivet/cmd/trivet/cli"
+	"trivet/egress"
 	"trivet/internal/auth/oauth"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/manage"
 	"trivet/storage"
+	"trivet/storage/directory"
 )
 
 func (c accountCommands) accountPasswordCommand() *cobra.Command {
-	cmd := cli.Command("password ADDRESS", "Change the password of an account", 1, 1, nil)
+	cmd := cli.Command("password ADDRESS [NETWORK...]", "Change the password of an account", 1, cli.Unlimited, nil)
 	fromStdin := cli.PasswordFlag(cmd)
 	cram := cmd.Flags().Bool("cram-md5", false,
-		"also allow CRAM-MD5 login, for old clients; this stores the CRAM-MD5 secret")
+		"also allow CRAM-MD5 login, for an old device that connects from NETWORK; this stores the CRAM-MD5 secret")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, err := cli.AddressArgument(args[0])
 		if err != nil {
+			return err
+		}
+		change := manage.PasswordChange{Address: address}
+		if change.CRAMNetworks, err = c.cramNetworks(cmd, *cram, args[1:]); err != nil {
 			return err
 		}
 		password, made, err := c.TakePassword(*fromStdin)
 		if err != nil {
 			return err
 		}
-		change := manage.PasswordChange{Address: address}
 		if change.Verifier, err = c.verifierLike(cmd.Context(), address, password); err != nil {
 			return err
 		}
@@ -44,28 +51,30 @@ func (c accountCommands) accountPasswordCommand() *cobra.Command {
 		if err := c.Ask(cmd.Context(), "account.password", change, &changed.Account); err != nil {
 			return err
 		}
-		if *cram {
-			fmt.Fprintln(c.Err, c.cramWarning(cmd.Context()))
-		}
 		return c.Print(changed, changed.text("has a new password"))
 	}
 	return cmd
 }
 
-// cramWarning says who is offered CRAM-MD5, and what that does to the other accounts.
-func (c accountCommands) cramWarning(ctx context.Context) string {
-	var policies []struct{ Name, Value string }
-	_ = c.Ask(ctx, "policy.list", control.Nothing{}, &policies) // without an answer, the wider warning applies
-	for _, p := range policies {
-		if p.Name == "cram-md5-networks" && p.Value != "" {
-			return "trivet: warning: CRAM-MD5 is offered only to " + p.Value + " (policy cram-md5-networks). " +
-				"There, programs that choose it and try nothing else, such as curl, fail for the other accounts; set those programs to PLAIN"
-		}
+// cramNetworks checks the arguments that follow --cram-md5. An older node would ignore them.
+func (c accountCommands) cramNetworks(cmd *cobra.Command, cram bool, args []string) (string, error) {
+	if len(args) == 0 {
+		return "", nil
 	}
 
-	return "trivet: warning: CRAM-MD5 is now offered to everybody. Programs that choose it and try nothing else, " +
-		"such as curl, then fail for the other accounts; set those programs to PLAIN, or offer it only to the old device: " +
-		"'trivet policy set cram-md5-networks NETWORK'. A new password without --cram-md5 undoes this"
+	var networks egress.Networks
+	if !cram {
+		return "", cli.UsageOf(cmd, errors.New("only --cram-md5 takes a further argument; the password is never one"))
+	}
+	if networks.Set(strings.Join(args, ",")) != nil { // its error would repeat what may be a password
+		return "", cli.UsageOf(cmd, errors.New("--cram-md5 takes networks such as 10.0.0.0/8 or 192.168.1.5"))
+	}
+
+	running, err := control.NewClient(c.Dir).Release(cmd.Context())
+	if err == nil && running.Level < directory.CRAMNetworksLevel {
+		return "", fmt.Errorf("the running node has %s, and would ignore the networks; restart it with this binary", running)
+	}
+	return networks.String(), nil
 }
 
 // verifierLike returns a verifier for password with the account's existing salt, so that the

@@ -1,11 +1,16 @@
-// Package plaintext decides which HTTP requests may carry credentials without TLS.
+// Package plaintext decides which HTTP requests and connections may carry credentials without TLS.
 package plaintext
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"net/netip"
 )
+
+// BehindTLS is the local address of a connection whose TLS a trusted proxy has ended. The mark is on the
+// address because that passes through every wrapper of a connection.
+type BehindTLS struct{ net.Addr }
 
 type proxiedKey struct{}
 

@@ -37,20 +37,21 @@ type Conn struct {
 	// Linger says that the client may still be sending when the connection ends.
 	Linger bool
 
-	server   *Server
-	socket   net.Conn // as accepted
-	stream   net.Conn // socket, or TLS over it
-	address  netip.Addr
-	local    bool // the peer is this machine: secure without TLS
-	cancel   context.CancelCauseFunc
-	loginBy  time.Time        // bounds every read; zero once logged in
-	memory   footprint.Buffer // until the first login
-	failures int              // failed logins
+	server    *Server
+	socket    net.Conn // as accepted
+	stream    net.Conn // socket, or TLS over it
+	address   netip.Addr
+	protected bool // secure without TLS; see auth.Protected
+	tried     bool // the client has logged in, or has been refused
+	cancel    context.CancelCauseFunc
+	loginBy   time.Time        // bounds every read; zero once logged in
+	memory    footprint.Buffer // until the first login
+	failures  int              // failed logins
 }
 
 func newConn(srv *Server, socket net.Conn) *Conn {
 	remote := socket.RemoteAddr()
-	c := &Conn{server: srv, socket: socket, stream: socket, local: auth.Loopback(remote)}
+	c := &Conn{server: srv, socket: socket, stream: socket, protected: auth.Protected(socket)}
 	// Peers without an IP address share the zero value.
 	if ap, err := netip.ParseAddrPort(remote.String()); err == nil {
 		c.address = ap.Addr().Unmap().WithZone("")
@@ -112,8 +113,8 @@ func (c *Conn) tls() *tls.Conn {
 	return secured
 }
 
-// Secure reports whether plaintext authentication is allowed.
-func (c *Conn) Secure() bool { return c.tls() != nil || c.local }
+// Secure reports whether every account may log in.
+func (c *Conn) Secure() bool { return c.tls() != nil || c.protected }
 
 // CanStartTLS reports whether [Conn.StartTLS] may be called.
 func (c *Conn) CanStartTLS() bool { return c.server.cfg.TLS != nil && c.tls() == nil }
@@ -169,6 +170,10 @@ const (
 )
 
 func (c *Conn) end() {
+	if !c.Secure() && !c.tried { // a client that is offered no mechanism leaves without a word
+		_ = c.RefuseInsecure("")
+	}
+
 	half, ok := c.stream.(interface{ CloseWrite() error })
 	if c.Linger && ok && half.CloseWrite() == nil {
 		_ = c.socket.SetReadDeadline(time.Now().Add(lingerTime))

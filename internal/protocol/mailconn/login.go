@@ -24,10 +24,19 @@ func (c *Conn) Mechanisms() []string { return c.server.cfg.Auth.Mechanisms(c.Ctx
 // Password checks a plaintext password.
 func (c *Conn) Password(ctx context.Context, user, password string) (auth.Identity, error) {
 	if !c.Secure() {
-		return auth.Identity{}, auth.ErrInsecure
+		return auth.Identity{}, c.RefuseInsecure(user)
 	}
 	return c.server.cfg.Auth.Password(ctx, c.channel(), user, password)
 }
+
+// RefuseInsecure records a user's login that needs TLS, and returns [auth.ErrInsecure].
+func (c *Conn) RefuseInsecure(user string) error {
+	c.tried = true
+	return c.server.cfg.Auth.RefuseInsecure(c.Ctx, c.channel(), user)
+}
+
+// NeedsTLS is the text of a refusal for [auth.ErrInsecure].
+const NeedsTLS = "A login needs TLS; switch on STARTTLS or TLS in the mail client"
 
 // InitialResponse decodes a SASL initial response. "=" means an empty response, as opposed to none.
 func InitialResponse(text string) ([]byte, error) {
@@ -50,6 +59,7 @@ func decode(text string) ([]byte, error) {
 func (c *Conn) SASL(
 	ctx context.Context, mechanism string, response []byte, ask func(string) (string, error),
 ) (auth.Identity, error) {
+	c.tried = true
 	exchange, err := c.server.cfg.Auth.Start(ctx, mechanism, c.channel())
 	if err != nil {
 		return auth.Identity{}, err
@@ -101,7 +111,7 @@ var loginFailures = []LoginFailure{
 	{Reason: auth.ErrThrottled, Text: "Too many failed logins; try again later"},
 	{Reason: auth.ErrUnavailable, Text: "Authentication is not available now; try again"},
 	{Reason: auth.ErrMalformed, Text: "Malformed authentication message"},
-	{Reason: auth.ErrInsecure, Text: "Start TLS first"},
+	{Reason: auth.ErrInsecure, Text: NeedsTLS},
 	{Reason: auth.ErrMechanism, Text: "Unknown authentication mechanism"},
 }
 
@@ -110,12 +120,15 @@ var loginFailures = []LoginFailure{
 func (c *Conn) LoginFailed(err error) (LoginFailure, bool) {
 	for _, f := range loginFailures {
 		if errors.Is(err, f.Reason) {
-			reason := f.Reason
-			if errors.Is(err, auth.ErrNoDomain) {
-				reason, f.Text = auth.ErrNoDomain, f.Text+"; the user name is the full address"
+			reason := f.Reason.Error()
+			switch {
+			case errors.Is(err, auth.ErrNoDomain):
+				reason, f.Text = auth.ErrNoDomain.Error(), f.Text+"; the user name is the full address"
+			case errors.Is(err, auth.ErrSingleFactor):
+				reason = auth.SingleFactorReason
 			}
 
-			c.Log.Info(c.event("login failed"), "reason", reason.Error())
+			c.Log.Info(c.event("login failed"), "reason", reason)
 			f.Last = !errors.Is(err, auth.ErrUnavailable) && c.penalize()
 			return f, true
 		}

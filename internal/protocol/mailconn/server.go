@@ -128,7 +128,7 @@ func (srv *Server) start(socket net.Conn) {
 // ServeLocal serves one connection from this machine with handle, on the caller's goroutine.
 func (srv *Server) ServeLocal(socket net.Conn, handle func(*Conn)) {
 	c := newConn(srv, socket)
-	c.local = true
+	c.protected = true
 	if why := srv.admit(c); why != "" {
 		srv.refuse(socket, why)
 		return

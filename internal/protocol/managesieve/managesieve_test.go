@@ -75,7 +75,7 @@ func TestLogin(t *testing.T) {
 	f := conntest.NewFixture(t)
 	f.Remote = true
 	c, capabilities := dial(f)
-	if !slices.Contains(capabilities, `"STARTTLS"`) || !slices.Contains(capabilities, `"SASL" "SCRAM-SHA-256"`) {
+	if !slices.Contains(capabilities, `"STARTTLS"`) || !slices.Contains(capabilities, `"SASL" ""`) {
 		t.Errorf("without TLS: %q", capabilities)
 	}
 	c.Say(logIn(conntest.Ann), "NO (ENCRYPT-NEEDED) …")

@@ -10,8 +10,10 @@ import (
 
 // capabilities answers CAPA. USER and SASL are listed after login too (RFC 2449 section 5).
 func (s *session) capabilities(context.Context) error {
-	names := []string{"CAPA", "TOP", "UIDL", "RESP-CODES", "AUTH-RESP-CODE", "PIPELINING",
-		"SASL " + strings.Join(s.Mechanisms(), " ")}
+	names := []string{"CAPA", "TOP", "UIDL", "RESP-CODES", "AUTH-RESP-CODE", "PIPELINING"}
+	if mechanisms := s.Mechanisms(); len(mechanisms) > 0 {
+		names = append(names, "SASL "+strings.Join(mechanisms, " "))
+	}
 	if s.Secure() {
 		names = append(names, "USER")
 	}
@@ -22,7 +24,9 @@ func (s *session) capabilities(context.Context) error {
 	return nil
 }
 
-func (s *session) replyLines(lines []string) { s.Reply("+OK\r\n%s\r\n.", strings.Join(lines, "\r\n")) }
+func (s *session) replyLines(lines []string) {
+	s.Reply("%s\r\n.", strings.Join(append([]string{"+OK"}, lines...), "\r\n"))
+}
 
 // startTLS answers STLS.
 func (s *session) startTLS(context.Context) error {
@@ -33,7 +37,8 @@ func (s *session) startTLS(context.Context) error {
 // setUser answers USER. It refuses an insecure connection before the password is sent.
 func (s *session) setUser(_ context.Context, name string) error {
 	if !s.Secure() {
-		return &mailconn.Refusal{Code: codeAuth, Text: "Start TLS first", Bad: true}
+		_ = s.RefuseInsecure(strings.TrimSpace(name))
+		return &mailconn.Refusal{Code: codeAuth, Text: mailconn.NeedsTLS, Bad: true}
 	}
 	if s.user = strings.TrimSpace(name); s.user == "" {
 		return mailconn.Bad("USER needs your address")

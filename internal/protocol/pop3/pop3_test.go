@@ -224,8 +224,8 @@ func TestLogin(t *testing.T) {
 		c.Say("CAPA", ok, "CAPA", "TOP", "UIDL", "RESP-CODES", "AUTH-RESP-CODE", "PIPELINING")
 		c.Expect(last...)
 	}
-	capabilities("SASL SCRAM-SHA-256", "STLS", ".")
-	c.Say("USER a\r\n"+logIn, "-ERR [AUTH] Start TLS first", "-ERR [AUTH] Start TLS first")
+	capabilities("STLS", ".")
+	c.Say("USER a\r\n"+logIn, "-ERR [AUTH] A login needs TLS", "-ERR [AUTH] A login needs TLS")
 	c.Say("STLS", ok)
 	c.StartTLS()
 	capabilities("SASL SCRAM-SHA-256-PLUS SCRAM-SHA-256 PLAIN LOGIN", "USER", ".")

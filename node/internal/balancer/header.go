@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/pires/go-proxyproto"
+	"github.com/pires/go-proxyproto/tlvparse"
 
+	"trivet/internal/base/plaintext"
 	"trivet/internal/base/socket"
 )
 
@@ -46,6 +48,7 @@ func readHeader(conn net.Conn, allowChecks bool) (net.Conn, error) {
 	switch {
 	case err == nil:
 		c.client, err = clientOf(header, conn.RemoteAddr())
+		c.behindTLS = reportsTLS(header)
 	case allowChecks && errors.Is(err, proxyproto.ErrNoProxyProtocol) && healthCheck.Match(c.unread):
 		c.client, err = &net.TCPAddr{IP: net.IPv4zero}, nil
 	}
@@ -80,11 +83,31 @@ func clientOf(header *proxyproto.Header, balancer net.Addr) (net.Addr, error) {
 	return client, nil
 }
 
+// reportsTLS reports whether a header says that the client has reached the balancer over TLS.
+func reportsTLS(header *proxyproto.Header) bool {
+	fields, err := header.TLVs()
+	if err != nil {
+		return false
+	}
+
+	ssl, found := tlvparse.FindSSL(fields)
+	return found && ssl.ClientSSL()
+}
+
 // proxiedConn is a balancer's connection after its header.
 type proxiedConn struct {
 	net.Conn
-	client net.Addr
-	unread []byte // arrived together with the header
+	client    net.Addr
+	unread    []byte // arrived together with the header
+	behindTLS bool
+}
+
+// LocalAddr implements [net.Conn].
+func (c *proxiedConn) LocalAddr() net.Addr {
+	if c.behindTLS {
+		return plaintext.BehindTLS{Addr: c.Conn.LocalAddr()}
+	}
+	return c.Conn.LocalAddr()
 }
 
 // RemoteAddr implements [net.Conn].

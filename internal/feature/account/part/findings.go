@@ -39,7 +39,8 @@ func (p Accounts) checks() []feature.Check {
 		{Topic: health.Automation, Run: check("handler-unfed", p.unfedHandlers)},
 		{Topic: health.Automation, Run: check("sender-disabled", p.disabledSenders)},
 		{Topic: health.Account, Run: p.importedPasswords},
-		{Topic: health.Account, Run: p.partialCRAM},
+		{Topic: health.Account, Run: p.cramHolders},
+		{Topic: health.Account, Run: p.loginsWithoutTLS, Slow: true},
 		{Topic: health.Setup, Run: check("capability-unknown", p.unknownCapabilities), Slow: true},
 	}
 }
@@ -76,25 +77,6 @@ func (p Accounts) importedPasswords(ctx context.Context) []health.Finding {
 		f.Found = health.Say("imported-passwords-found", health.Listed(holders))
 	}
 	return []health.Finding{f}
-}
-
-// partialCRAM names the accounts for which CRAM-MD5 is offered, if others cannot use it. An administrator has
-// chosen that, so it is no warning.
-func (p Accounts) partialCRAM(ctx context.Context) []health.Finding {
-	holders, err := feature.Query(ctx, p.Store, `SELECT address FROM account WHERE id IN (SELECT account_id FROM cram_secret)
-		AND EXISTS (SELECT 1 FROM account WHERE NOT disabled AND id NOT IN (SELECT account_id FROM cram_secret)) ORDER BY 1`, engine.FirstText)
-	switch {
-	case err != nil:
-		return []health.Finding{{Check: health.Say("cram"), Status: health.Warn, Unknown: true, Found: web.Verbatim(err.Error())}}
-	case len(holders) == 0:
-		return nil
-	}
-
-	found := health.Say("cram-found", health.Listed(holders))
-	if networks := p.Effective().CRAMNetworks; len(networks) > 0 {
-		found = health.Say("cram-limited", health.Listed(holders), networks.String())
-	}
-	return []health.Finding{{Check: health.Say("cram"), Status: health.OK, Found: found}}
 }
 
 func (p Accounts) fullMailboxes(ctx context.Context) (names []string, _ error) {

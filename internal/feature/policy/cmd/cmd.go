@@ -58,9 +58,6 @@ func warningOf(p part.Policy) string {
 	users := strings.Split(strings.ReplaceAll(p.Value, " ", ""), ",")
 
 	switch {
-	case p.Name == "hide-scram" && p.Value == "on":
-		return "while an account has an imported hash, all mail clients are offered only mechanisms that send " +
-			"the password over TLS; one that insists on seeing SCRAM or CRAM-MD5 cannot log in. 'trivet doctor' lists those accounts."
 	case p.Name == "empty-trash-after" && period > 0 && period < 24*time.Hour:
 		return "messages in Trash and Junk are now deleted within a day; m stands for minutes, so for a month write 30d."
 	case p.Name == "sendmail-outside" && (slices.Contains(users, "all") || slices.Contains(users, "*")):
