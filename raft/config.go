@@ -103,6 +103,9 @@ type Config struct {
 	// proposals with its context are appended. The entries after behind may not be those that were
 	// acknowledged; 0 means that there are none. It may be nil.
 	AfterLoss func(ctx context.Context, behind uint64) error
+	// Opening returns an entry that a leader appends before the first proposal of its term. While it returns nil, it is
+	// asked again before each group of proposals. It may be nil.
+	Opening func() []byte
 	// SnapshotBytes is how much the log grows before the node takes a snapshot and truncates it.
 	SnapshotBytes int64
 	// SegmentBytes is the size of one log file, preallocated. A file can exceed it by one batch.

@@ -25,7 +25,8 @@ type proposal struct {
 // the same whatever its size. A lone proposal does not wait.
 // It is safe for concurrent use. mu protects waiting and last.
 type groups struct {
-	node *Node
+	node    *Node
+	opening opening
 
 	mu      sync.Mutex
 	waiting []proposal
@@ -80,7 +81,7 @@ func (g *groups) commit(before <-chan struct{}, answered chan<- struct{}) {
 	deadline := time.Now().Add(enqueueTimeout)
 	for i, p := range group {
 		if g.node.mayAppend(p) {
-			futures[i] = g.node.raft.Apply(p.data, max(time.Until(deadline), 1))
+			futures[i] = g.opening.apply(g.node, p.data, deadline)
 		}
 	}
 

@@ -38,6 +38,7 @@ type Core interface {
 	SetRebuilds(can bool)
 	SetPeer(p Peer)
 	SendDatabase(id int64, w io.Writer) error
+	BeginEpoch() []byte
 	StandAlone(ctx context.Context) (held int, err error)
 	Recover(ctx context.Context, applied uint64) (held int, err error)
 }

@@ -24,7 +24,7 @@ func (c clusterCommands) recoverCommand() *cobra.Command {
 	sure := cmd.Flags().Bool(recoveryFlag, false,
 		"confirm that no other node will ever run again with the data it has")
 	snapshot := cmd.Flags().Bool("after-snapshot", false,
-		"a single node was rolled back to a disk snapshot: never reuse the IMAP UIDs that clients saw since")
+		"a single node was rolled back to a disk snapshot: hold queued mail and automatic jobs, which may have run since")
 	damaged := cmd.Flags().Bool("damaged-log", false,
 		"the log is damaged or lost: continue from the state, and say what may be missing")
 

@@ -604,3 +604,26 @@ func TestExportGivesForwardedAKeywordLetter(t *testing.T) {
 		t.Errorf("the letters are %q, with %q", got, target.keywords)
 	}
 }
+
+func TestMirrorFollowsAfterStarts(t *testing.T) {
+	p := newMirrorPair(t)
+	start := func() {
+		_, err := storage.NewInstantLog(p.new.store.Machine()).Propose(t.Context(), p.new.store.BeginEpoch())
+		must(t, err)
+	}
+
+	start()
+	p.same()
+
+	start()
+	p.old.add("INBOX", "", letter("m6"))
+	p.same()
+
+	start()
+	p.old.do("SELECT INBOX", `UID STORE 1 +FLAGS (\Flagged)`)
+	p.old.expunge("INBOX", "3")
+	p.same()
+
+	p.old.expunge("INBOX", "4")
+	p.same()
+}

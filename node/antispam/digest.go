@@ -141,7 +141,10 @@ func (s *Service) junkEntries(
 	}
 
 	box := boxes[i]
-	newest := storage.Range{First: max(box.UIDNext, digestScan+1) - digestScan, Last: box.UIDNext}
+	newest, err := s.Store.Newest(ctx, box.ID, digestScan)
+	if err != nil {
+		return nil, err
+	}
 	items, err := s.Store.Items(ctx, box.ID, []storage.Range{newest}, storage.FieldEnvelope, 0)
 	if err != nil {
 		return nil, err

@@ -133,11 +133,7 @@ func (s *Scheduler) noteAhead(ctx context.Context, b backup.Backup) (err error) 
 	if b.Lineage, err = s.authorityHash(ctx); err != nil {
 		return err
 	}
-	s.Log.Error("the state is older than its backup: a disk snapshot was restored, and UIDs are reused",
+	s.Log.Error("the state is older than its backup: a disk snapshot was restored",
 		"backup", b.ID, "hint", "see 'trivet doctor'")
-
-	if err := s.Store.Gate.Leap(ctx, 0); err != nil { // too late for the mail since the start, but not for the next
-		return err
-	}
 	return s.SaveSetting(ctx, settingBackupAhead, b)
 }

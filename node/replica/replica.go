@@ -114,6 +114,7 @@ func (r *Replica) SalvageLog(ctx context.Context) (raft.Salvaged, error) {
 // transport to the configuration.
 func (r *Replica) OpenLog(network func(*raft.Config) error) (err error) {
 	c := RaftConfig(r.Dir, r.Settings, r.Log, r.failpoint)
+	c.Opening = r.Store.BeginEpoch
 	if err := network(&c); err != nil {
 		return err
 	}

@@ -209,7 +209,7 @@ func insert(t *engine.Tx, p put, old Object, modseq int64) error {
 // sequence.
 func charge(t *engine.Tx, id, objects, bytes int64) (modseq int64, err error) {
 	n, err := t.DB.Exec(`UPDATE collection SET modseq = modseq + 1, objects = objects + ?,
-		size = size + ? WHERE id = ?`, objects, bytes, id)
+		size = size + ?, stamp = ? WHERE id = ?`, objects, bytes, t.Stamp(), id)
 	if err != nil || n == 0 {
 		return 0, cmp.Or(err, errConflict())
 	}

@@ -55,6 +55,8 @@ type Collection struct {
 	Problem    string    // the error of the last fetch
 	Link       string    // the public link's secret; empty if unpublished
 	Fetched    time.Time // zero: not yet
+
+	stamp int64 // the [engine.Tx.Stamp] of the last change of its objects
 }
 
 // Properties that the server interprets. Others are only stored for clients.
@@ -82,7 +84,7 @@ func (c Collection) Writable() bool { return c.Access >= Write && !c.Subscribed 
 
 const (
 	selectCollection = `SELECT c.id, c.account_id, a.address, c.kind, c.slug, c.modseq, c.objects,
-		c.size, c.source, c.problem, c.link, c.fetched, `
+		c.size, c.source, c.problem, c.link, c.fetched, c.stamp, `
 	ownFirst = "GROUP BY c.id ORDER BY c.account_id <> ?1, c.id"
 
 	asOwner = selectCollection + "4 FROM collection c CROSS JOIN account a ON a.id = c.account_id "
@@ -107,7 +109,7 @@ func scanCollection(st *sqlite.Stmt) Collection {
 	c := Collection{ID: st.ColumnInt64(0), Owner: st.ColumnInt64(1), OwnerAddress: st.ColumnText(2),
 		Kind: Kind(st.ColumnInt(3)), Slug: st.ColumnText(4), ModSeq: st.ColumnInt64(5),
 		Objects: st.ColumnInt64(6), Size: st.ColumnInt64(7), Subscribed: st.ColumnLen(8) > 0,
-		Fetched: engine.TimeOrZero(1000 * st.ColumnInt64(11)), Access: Access(st.ColumnInt(12)),
+		Fetched: engine.TimeOrZero(1000 * st.ColumnInt64(11)), stamp: st.ColumnInt64(12), Access: Access(st.ColumnInt(13)),
 		Properties: map[string]string{}}
 	if c.Access == Own {
 		c.Source, c.Problem, c.Link = st.ColumnText(8), st.ColumnText(9), st.ColumnText(10)

@@ -56,6 +56,7 @@ var schema = []engine.Step{
 	{Version: 52, Piece: 2, SQL: []string{
 		`CREATE INDEX collection_object_groups ON collection_object (last, addresses, collection_id) WHERE ` + invitesGroups,
 	}},
+	{Version: 57, Piece: 33, SQL: []string{`ALTER TABLE collection ADD COLUMN stamp INTEGER NOT NULL DEFAULT 0`}},
 }
 
 var tables = []engine.Table{

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"zombiezen.com/go/sqlite"
 
@@ -21,16 +22,18 @@ type position struct {
 	// horizon is the sequence up to which deletions are irrelevant to the client. It is ahead of
 	// modseq during a paged initial sync.
 	horizon int64
+	stamp   int64 // see [Collection.stamp]
 }
 
-const tokenFormat = "urn:trivet:sync:%d-%d-%d"
+const tokenFormat = "urn:trivet:sync:%d-%d-%d-%d"
 
+// token leaves out a stamp of 0, so a collection's token stays until it changes.
 func (p position) token() string {
-	return fmt.Sprintf(tokenFormat, p.collection, p.modseq, max(p.modseq, p.horizon))
+	return strings.TrimSuffix(fmt.Sprintf(tokenFormat, p.collection, p.modseq, max(p.modseq, p.horizon), p.stamp), "-0")
 }
 
 // Token returns the sync token for the collection's current state.
-func (c Collection) Token() string { return position{c.ID, c.ModSeq, 0}.token() }
+func (c Collection) Token() string { return position{c.ID, c.ModSeq, 0, c.stamp}.token() }
 
 // Changes lists the changes to a collection since a sync token.
 type Changes struct {
@@ -73,21 +76,28 @@ func (s *Store) Changes(ctx context.Context, id int64, token string, limit int) 
 	return out, engine.ReadError(opRead, err)
 }
 
+// resume returns the position of a token with the collection's present stamp, and the collection's sequence.
 func resume(c *engine.Conn, id int64, token string) (at position, highest int64, err error) {
-	var floor int64
-	found, err := c.Row("SELECT modseq, floor FROM collection WHERE id = ?",
-		func(st *sqlite.Stmt) { highest, floor = st.ColumnInt64(0), st.ColumnInt64(1) }, id)
+	var floor, stamp int64
+	found, err := c.Row("SELECT modseq, floor, stamp FROM collection WHERE id = ?",
+		func(st *sqlite.Stmt) { highest, floor, stamp = st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2) }, id)
 	if err != nil || !found {
 		return at, 0, cmp.Or(err, errGone())
 	}
 	if token == "" {
-		return position{id, 0, highest}, highest, nil
+		return position{id, 0, highest, stamp}, highest, nil
 	}
-	_, err = fmt.Sscanf(token, tokenFormat, &at.collection, &at.modseq, &at.horizon)
-	if err != nil || at.token() != token || at.collection != id || at.horizon < floor ||
-		at.horizon > highest {
+
+	_, _ = fmt.Sscanf(token, tokenFormat, &at.collection, &at.modseq, &at.horizon, &at.stamp) // token checks the form
+	lost, err := engine.IsLost(c, at.stamp)
+	if err != nil {
+		return at, 0, err
+	}
+	if lost || at.token() != token || at.collection != id || at.horizon < floor || at.horizon > highest {
 		return at, 0, &engine.Error{Op: "sync", Kind: engine.KindInvalid, Err: ErrToken}
 	}
+
+	at.stamp = stamp
 	return at, highest, nil
 }
 

@@ -69,10 +69,13 @@ func (l Leaping) Gap(restored int64) int64 {
 func (l Leaping) Sequence(t *Tx, column string) string {
 	clock := int64(0)
 	if l.ByClock {
-		clock = t.At * sequencesPerMilli
+		clock = t.SequenceClock()
 	}
 	return fmt.Sprintf("iif(%[1]s < %[2]d, %[2]d, %[1]s + %[3]d)", column, clock, l.Gap(1<<32))
 }
+
+// SequenceClock returns the value that a counter of changes has now if it follows the clock.
+func (t *Tx) SequenceClock() int64 { return t.At * sequencesPerMilli }
 
 // leap is the command that emits [Leaping] in place.
 type leap struct {
@@ -96,11 +99,14 @@ func (e *Engine) FirstLeap(ctx context.Context, behind uint64) error {
 func (e *Engine) HasLeapt(ctx context.Context) (bool, error) {
 	var at int64
 	err := e.Read(ctx, func(c *Conn) (err error) {
-		at, err = readNumber(c, settingLeapt)
+		at, err = LastLeap(c)
 		return err
 	})
 	return at != 0, err
 }
+
+// LastLeap returns when the state last leapt by the clock, in Unix milliseconds, or 0.
+func LastLeap(c *Conn) (int64, error) { return readNumber(c, settingLeapt) }
 
 func applyLeap(t *Tx, b leap) (any, error) {
 	if t.Level >= clockLeapLevel {
@@ -133,7 +139,7 @@ func leapAlone(t *Tx, e *StandingAlone) error {
 // leapByClock advances the IDs and emits event.
 func leapByClock(t *Tx, event Leaping) (err error) {
 	event.ByClock = true
-	if event.Previous, err = readNumber(t.DB, settingLeapt); err != nil {
+	if event.Previous, err = LastLeap(t.DB); err != nil {
 		return err
 	}
 

@@ -56,6 +56,8 @@ var schema = []Step{
 	{Version: 37, Piece: 1, SQL: []string{
 		`ALTER TABLE message ADD COLUMN ids TEXT NOT NULL DEFAULT ''`,
 	}},
+	// The IDs that an epoch has skipped, from first to just below next.
+	{Version: 57, Piece: 30, SQL: []string{`CREATE TABLE skipped_id (first INTEGER PRIMARY KEY, next INTEGER NOT NULL) STRICT`}},
 }
 
 var tables = []Table{
@@ -65,4 +67,5 @@ var tables = []Table{
 	{Rank: 38, Name: "request", Key: `"index"`},
 	{Rank: 39, Name: "setting", Key: "name"},
 	{Rank: 41, Name: "database", Key: "id"},
+	{Rank: 1270, Name: "skipped_id", Key: "first"},
 }

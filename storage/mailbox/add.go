@@ -108,15 +108,16 @@ type adder struct {
 func startAdding(t *engine.Tx, to Target, n int, wish int64) (*adder, error) {
 	a := &adder{tx: t}
 	// Read, then written: RETURNING makes a temporary table, which costs more than both.
-	const next = "SELECT uidnext, highestmodseq, account_id, id, mirror_next FROM mailbox WHERE "
+	const next = "SELECT uidnext, highestmodseq, account_id, id, mirror_next, uid_epoch, modseq_epoch FROM mailbox WHERE "
 	query, key := next+"id = ?", []any{to.ID}
 	if to.ID == 0 {
 		query, key = next+"account_id = ? AND name = ?", []any{to.Account, to.Name}
 	}
+	var uidEpoch, modseqEpoch int64
 	found, err := t.DB.Row(query, func(st *sqlite.Stmt) {
 		a.uidNext, a.modseq = st.ColumnInt64(0), st.ColumnInt64(1)
 		a.account, a.mailbox = st.ColumnInt64(2), st.ColumnInt64(3)
-		a.mirrorNext = st.ColumnInt64(4)
+		a.mirrorNext, uidEpoch, modseqEpoch = st.ColumnInt64(4), st.ColumnInt64(5), st.ColumnInt64(6)
 	}, key...)
 	if err != nil {
 		return nil, err
@@ -130,6 +131,11 @@ func startAdding(t *engine.Tx, to Target, n int, wish int64) (*adder, error) {
 		a.uidNext, a.mirrorNext = beyondSource(max(a.uidNext, a.mirrorNext)), 0
 	}
 
+	if found {
+		if err := a.enterEpoch(uidEpoch, modseqEpoch); err != nil {
+			return nil, err
+		}
+	}
 	if !found || a.uidNext+int64(n)-1 > maxUID {
 		return nil, engine.Fail("add message", engine.KindNotFound,
 			"the mailbox was deleted, or has no UIDs left")
@@ -137,6 +143,17 @@ func startAdding(t *engine.Tx, to Target, n int, wish int64) (*adder, error) {
 	a.threads = thread.NewKeeper(t, a.account, a.mailbox)
 	a.log, err = changelog.Open(t, a.account)
 	return a, err
+}
+
+// enterEpoch skips the counters that were last used in another epoch. A mirror keeps its source's UIDs.
+func (a *adder) enterEpoch(uidEpoch, modseqEpoch int64) (err error) {
+	if uidEpoch != a.tx.Epoch() && a.mirrorNext == 0 {
+		a.uidNext, err = skipUIDs(a.tx, a.mailbox, a.uidNext)
+	}
+	if modseqEpoch != a.tx.Epoch() && err == nil {
+		a.modseq, err = lastModSeq(a.tx, a.mailbox)
+	}
+	return err
 }
 
 // add inserts a message with the next UID and modification sequence. key is its existing thread in

@@ -132,8 +132,13 @@ func applyStoreFlags(t *engine.Tx, b storeFlags) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	last, err := lastModSeq(t, m.ID)
+	if err != nil {
+		return nil, err
+	}
+
 	var out Stored
-	modseq := int64(m.HighestModSeq) + 1
+	modseq := last + 1
 	changed, unseen, deleted := 0, int64(0), int64(0)
 	for _, r := range b.UIDs {
 		if b.Known > 0 && b.Known < m.HighestModSeq {
@@ -265,7 +270,7 @@ func transfer(t *engine.Tx, b transferBody, move bool) (any, error) {
 		return nil, err
 	}
 	if len(out.Dest) > 0 {
-		dest.UIDNext = out.Dest[0] // it jumps in a mirrored mailbox
+		dest.UIDNext = out.Dest[0] // UIDs may have skipped
 	}
 	if err := engine.Emit(t, Transferred{source, dest, messages, outsider}); err != nil {
 		return nil, err
@@ -388,7 +393,7 @@ func release(t *engine.Tx, items []transferred) error {
 // takeOut deletes the rows of messages and remembers their UIDs as expunged, all with one
 // modification sequence.
 func takeOut(t *engine.Tx, mailbox, account int64, items []transferred) error {
-	var unseen, deleted, size, modseq int64
+	var unseen, deleted, size int64
 	for _, m := range items {
 		size += m.Size
 		if m.Flags&FlagSeen == 0 {
@@ -398,12 +403,14 @@ func takeOut(t *engine.Tx, mailbox, account int64, items []transferred) error {
 			deleted++
 		}
 	}
-	_, err := t.DB.Row(`UPDATE mailbox SET highestmodseq = highestmodseq + 1,
-		messages = messages - ?, unseen = unseen - ?, deleted = deleted - ?,
-		size = size - ? WHERE id = ? RETURNING highestmodseq`, func(st *sqlite.Stmt) {
-		modseq = st.ColumnInt64(0)
-	},
-		len(items), unseen, deleted, size, mailbox)
+
+	last, err := lastModSeq(t, mailbox)
+	if err != nil {
+		return err
+	}
+	modseq := last + 1
+	_, err = t.DB.Exec(`UPDATE mailbox SET highestmodseq = ?, messages = messages - ?, unseen = unseen - ?,
+		deleted = deleted - ?, size = size - ? WHERE id = ?`, modseq, len(items), unseen, deleted, size, mailbox)
 	if err != nil {
 		return err
 	}

@@ -23,31 +23,40 @@ const (
 )
 
 // uidSpace is what a leap needs to know of a mailbox.
-type uidSpace struct{ mailbox, account, created, next int64 }
+type uidSpace struct {
+	mailbox, account, created, next int64
+
+	leapt int64 // when an epoch last took it to its ceiling, or 0
+}
 
 // rise returns how far the ceiling is above its base at a time. IEEE 754 makes the result the same on all nodes.
 func (u uidSpace) rise(at int64) int64 {
 	return int64(uidsPerRootSecond * math.Sqrt(float64(max(at-u.created, 0))/1000))
 }
 
-// safeUID returns the first UID that no client has seen, given the time of the state's previous leap.
-func (u uidSpace) safeUID(previous, now int64) int64 {
+// ceiling returns the UID that the clock has reached, given the time of the state's previous leap.
+func (u uidSpace) ceiling(previous, now int64) int64 {
+	previous = max(previous, u.leapt)
+
 	blocks := (u.next + uidGap + uidBlock - 1) / uidBlock
 	if u.created < previous {
 		blocks = max((u.next-u.rise(previous))/uidBlock, 1) // those that the previous leap chose
 	}
+	return blocks*uidBlock + u.rise(now)
+}
 
-	ceiling := blocks*uidBlock + u.rise(now)
-	if ceiling < u.next { // the mailbox has outrun the clock, or the clock was wrong
-		return u.next + uidGap
+// safeUID returns the first UID that no client has seen.
+func (u uidSpace) safeUID(previous, now int64) int64 {
+	if ceiling := u.ceiling(previous, now); ceiling >= u.next {
+		return ceiling
 	}
-	return ceiling
+	return u.next + uidGap // the mailbox has outrun the clock, or the clock was wrong
 }
 
 func advanceUIDsByClock(t *engine.Tx, e engine.Leaping) error {
-	spaces, err := engine.ScanAll(t.DB, "SELECT id, account_id, created, uidnext FROM mailbox ORDER BY id",
+	spaces, err := engine.ScanAll(t.DB, "SELECT id, account_id, created, uidnext, leapt FROM mailbox ORDER BY id",
 		func(st *sqlite.Stmt) uidSpace {
-			return uidSpace{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2), st.ColumnInt64(3)}
+			return uidSpace{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2), st.ColumnInt64(3), st.ColumnInt64(4)}
 		})
 	if err != nil {
 		return err

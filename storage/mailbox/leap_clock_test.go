@@ -22,6 +22,7 @@ type timeMachine struct {
 	backups [][]byte
 	seen    storage.Mailbox // with the highest counters
 	ids     []int64
+	sent    int
 }
 
 func newTimeMachine(t *testing.T, age time.Duration) *timeMachine {
@@ -48,6 +49,7 @@ var waysBack = []func(*timeMachine) error{
 		return storagetest.ErrorOf(m.Recover(m.T.Context(), m.Machine().Applied()))
 	},
 	func(m *timeMachine) error { return m.Engine().Leap(m.T.Context(), 0) },
+	func(m *timeMachine) error { m.NewEpoch(); return nil },
 }
 
 func (m *timeMachine) goBack(backup, way int) {
@@ -58,7 +60,8 @@ func (m *timeMachine) goBack(backup, way int) {
 // deliver fails the test if a client could mistake the new message for an old one.
 func (m *timeMachine) deliver() {
 	m.T.Helper()
-	m.MustDeliver(storagetest.RawMessage(len(m.ids), 200), m.account)
+	m.MustDeliver(storagetest.RawMessage(m.sent, 200), m.account)
+	m.sent++
 
 	inbox, id := m.Inbox(m.account), m.Count("SELECT max(id) FROM message")
 	if inbox.UIDNext <= m.seen.UIDNext || inbox.HighestModSeq <= m.seen.HighestModSeq || inbox.UIDValidity != m.seen.UIDValidity {
@@ -97,6 +100,7 @@ func TestImportBetweenTwoRestores(t *testing.T) {
 	m := newTimeMachine(t, month)
 	m.backUp()
 	m.goBack(0, 0)
+	m.deliver()
 	m.pretendImport(100_000)
 
 	m.Clock.Advance(time.Hour)

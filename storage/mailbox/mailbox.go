@@ -225,9 +225,9 @@ func createMailbox(t *engine.Tx, account int64, name string, use SpecialUse) (in
 	}
 	id := t.NewID()
 	_, err = t.DB.Exec(`INSERT INTO mailbox (id, account_id, name, special_use, uidvalidity,
-		uidnext, highestmodseq, messages, unseen, deleted, size, created)
-		VALUES (?, ?, ?, ?, ?, 1, 1, 0, 0, 0, 0, ?)`,
-		id, account, name, use, validity&0xffffffff, t.At)
+		uidnext, highestmodseq, messages, unseen, deleted, size, created, uid_epoch, modseq_epoch)
+		VALUES (?, ?, ?, ?, ?, 1, 1, 0, 0, 0, 0, ?, ?7, ?7)`,
+		id, account, name, use, validity&0xffffffff, t.At, t.Epoch())
 	if err != nil {
 		return 0, err
 	}

@@ -120,6 +120,15 @@ var schema = []engine.Step{
 		PRIMARY KEY (account_id, name, uid)) STRICT, WITHOUT ROWID`,
 		`CREATE UNIQUE INDEX mirror_origin_source ON mirror_origin (account_id, name, origin)`,
 	}},
+	{Version: 57, Piece: 31, SQL: []string{
+		// The epochs in which the counters were last used, and uidSpace.leapt.
+		`ALTER TABLE mailbox ADD COLUMN uid_epoch INTEGER NOT NULL DEFAULT 0`,
+		`ALTER TABLE mailbox ADD COLUMN modseq_epoch INTEGER NOT NULL DEFAULT 0`,
+		`ALTER TABLE mailbox ADD COLUMN leapt INTEGER NOT NULL DEFAULT 0`,
+		// The modification sequences between these two were skipped last.
+		`ALTER TABLE mailbox ADD COLUMN skipped_after INTEGER NOT NULL DEFAULT 0`,
+		`ALTER TABLE mailbox ADD COLUMN skipped_before INTEGER NOT NULL DEFAULT 0`,
+	}},
 }
 
 // hasRules is the condition that a row of account has rules.

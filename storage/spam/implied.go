@@ -31,7 +31,7 @@ func (s *Store) LearnDeleted(ctx context.Context) (int, error) {
 	now := s.engine.Now()
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		return c.Rows(`SELECT DISTINCT b.account_id, i.message_id FROM mailbox b
-			CROSS JOIN mailbox_message i ON i.mailbox_id = b.id AND i.uid >= b.uidnext - ?1
+			CROSS JOIN mailbox_message i ON i.mailbox_id = b.id AND i.uid > `+mailbox.BelowNewest("b.id", "?1")+`
 			CROSS JOIN spam_verdict v ON v.message_id = i.message_id AND v.account_id = b.account_id
 			CROSS JOIN message g ON g.id = i.message_id
 			WHERE b.special_use = ?2 AND b.unseen > 0 AND i.flags & ?3 = 0

@@ -382,14 +382,13 @@ func (s *Store) LearnKept(ctx context.Context) (int, error) {
 	var lessons []SpamLesson
 	before := s.engine.Now().Add(-KeptAfter).UnixMilli()
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
-		type account struct{ id, inbox, next, missing int64 }
+		type account struct{ id, inbox, missing int64 }
 		var behind []account
-		err := c.Rows(`SELECT m.account_id, b.id, b.uidnext, max(m.spam, ?1) - m.ham
+		err := c.Rows(`SELECT m.account_id, b.id, max(m.spam, ?1) - m.ham
 			FROM spam_model m JOIN mailbox b ON b.account_id = m.account_id AND b.name = 'INBOX'
 			WHERE m.spam > 0 AND max(m.spam, ?1) > m.ham AND NOT EXISTS (SELECT 1 FROM spam_lesson l
 			WHERE l.account_id = m.account_id)`, func(st *sqlite.Stmt) bool {
-			behind = append(behind, account{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2),
-				st.ColumnInt64(3)})
+			behind = append(behind, account{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2)})
 			return true
 		}, keptLeast)
 		for _, a := range behind {
@@ -397,7 +396,7 @@ func (s *Store) LearnKept(ctx context.Context) (int, error) {
 				return err
 			}
 			err = c.Rows(`SELECT i.message_id FROM mailbox_message i
-				JOIN message g ON g.id = i.message_id WHERE i.mailbox_id = ?1 AND i.uid >= ?2
+				JOIN message g ON g.id = i.message_id WHERE i.mailbox_id = ?1 AND i.uid > `+mailbox.BelowNewest("?1", "?2")+`
 				AND i.flags & 1 <> 0
 				AND i.flags & 8 = 0 AND i.save_date < ?3 AND NOT EXISTS (SELECT 1
 				FROM spam_learned d WHERE d.account_id = ?4 AND d.hash = substr(g.hash, 1, ?5))
@@ -405,7 +404,7 @@ func (s *Store) LearnKept(ctx context.Context) (int, error) {
 				lessons = append(lessons,
 					SpamLesson{Account: a.id, Message: st.ColumnInt64(0), Source: LessonKept})
 				return true
-			}, a.inbox, a.next-keptNewest, before, a.id, SpamHashSize, min(a.missing, keptLimit))
+			}, a.inbox, keptNewest, before, a.id, SpamHashSize, min(a.missing, keptLimit))
 		}
 		return err
 	})

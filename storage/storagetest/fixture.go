@@ -314,6 +314,12 @@ func (f *Fixture) SetLevel(level int) {
 	f.Reload()
 }
 
+// NewEpoch begins an epoch, as a node does after its start.
+func (f *Fixture) NewEpoch() {
+	f.T.Helper()
+	f.Must(ErrorOf(f.Log.Propose(context.Background(), f.BeginEpoch())))
+}
+
 // Tables is the checksum of all tables, as text.
 func (f *Fixture) Tables() string {
 	sum, err := f.Checksum(context.Background())

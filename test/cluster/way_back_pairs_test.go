@@ -46,6 +46,11 @@ var waysToPast = []wayToPast{
 		p.replaceFiles(p.single)
 		p.at.Start()
 	}},
+	{"unnoticed", func(p *past) {
+		p.replaceFiles(p.single)
+		hideCopy(p.at.Node)
+		p.at.Start()
+	}},
 	{"after-snapshot", func(p *past) {
 		p.replaceFiles(p.single)
 		p.offline("cluster", "recover", "--after-snapshot")

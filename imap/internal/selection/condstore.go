@@ -115,10 +115,10 @@ func qresyncParameter(c *command.Call) known {
 // (RFC 7162 section 3.2.5). The next poll reports anything newer than the view.
 func (s *Selection) Resynchronise(k known) error {
 	v := s.View
-	if !k.given || k.uidValidity != v.Mailbox.UIDValidity || k.modseq >= v.modseq {
+	if !k.given || k.uidValidity != v.Mailbox.UIDValidity || k.modseq == v.modseq {
 		return nil
 	}
-	ch, err := s.ChangesSince(v, k.modseq)
+	ch, err := s.missedChanges(v, k.modseq)
 	if err != nil {
 		return err
 	}
@@ -133,6 +133,18 @@ func (s *Selection) Resynchronise(k known) error {
 	return nil
 }
 
+// missedChanges is like [Selection.ChangesSince] for the client's cached state. One that is ahead of the mailbox is from
+// a history that a rollback has lost.
+func (s *Selection) missedChanges(v *View, modseq uint64) (storage.Changes, error) {
+	if modseq < v.modseq {
+		return s.ChangesSince(v, modseq)
+	}
+
+	ctx, cancel := s.Storage()
+	defer cancel()
+	return s.store.AllChanges(ctx, v.Mailbox.ID)
+}
+
 // everyUID is all UIDs there can be.
 var everyUID = []wire.Range{{Lo: 1, Hi: 1<<32 - 1}}
 
@@ -140,7 +152,7 @@ var everyUID = []wire.Range{{Lo: 1, Hi: 1<<32 - 1}}
 func (s *Selection) ChangesSince(v *View, modseq uint64) (storage.Changes, error) {
 	ctx, cancel := s.Storage()
 	defer cancel()
-	return s.store.Changes(ctx, v.Mailbox.ID, modseq)
+	return s.store.ClientChanges(ctx, v.Mailbox.ID, modseq)
 }
 
 // VanishedWithin returns the UIDs in ranges to report as vanished. If the expunge records are

@@ -20,6 +20,8 @@ type Store interface {
 		fields storage.Fields, limit int,
 	) ([]storage.Item, error)
 	Changes(ctx context.Context, mailbox int64, since uint64) (storage.Changes, error)
+	ClientChanges(ctx context.Context, mailbox int64, since uint64) (storage.Changes, error)
+	AllChanges(ctx context.Context, mailbox int64) (storage.Changes, error)
 	OpenItem(ctx context.Context, it *storage.Item) (*storage.Body, error)
 	Watch(account, mailbox int64) *storage.Watch
 	StoreFlags(

@@ -1,6 +1,7 @@
 package emails
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -65,12 +66,12 @@ func (v *View) parseState(state string) (int64, error) {
 // history returns the visible changes of a topic after an entry. It may include changes that are
 // newer than the view.
 func (v *View) history(ctx context.Context, of Topic, after int64) (changes []mailindex.Change, _ error) {
-	if after >= v.entry(of) {
+	if after == v.entry(of) {
 		return nil, nil
 	}
 	err := v.views.index.ReadLog(ctx, v.account, func(l *mailindex.Log) (err error) {
-		if !l.Has(after) || l.Newest < v.span.Newest {
-			return ErrCannotCalculate
+		if known, err := l.Knows(after); !known || l.Newest < v.span.Newest {
+			return cmp.Or(err, ErrCannotCalculate)
 		}
 		changes, err = l.Changes(after)
 		return err

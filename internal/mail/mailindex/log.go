@@ -53,6 +53,14 @@ func (x *Index) ReadLog(ctx context.Context, account int64, f func(*Log) error) 
 	}))
 }
 
+// Knows reports whether a client's state is the floor or an entry. A number between entries is from a lost history.
+func (l *Log) Knows(entry int64) (bool, error) {
+	if !l.Has(entry) || entry == l.Floor {
+		return l.Has(entry), nil
+	}
+	return l.old.conn.Row("SELECT 1 FROM mail_change WHERE account_id = ? AND id = ?", nil, l.account, entry)
+}
+
 // Mailbox describes a mailbox as one user sees it.
 type Mailbox struct {
 	ID         int64

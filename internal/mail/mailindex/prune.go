@@ -47,9 +47,9 @@ func (x *Index) findExpired(ctx context.Context, before int64) (due []pruneLog, 
 	err = x.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		var failed error
 		err := c.Rows(`SELECT account_id,
-			(SELECT max(id) FROM mail_change c WHERE c.account_id = l.account_id) FROM mail_log l`,
+			(SELECT id FROM mail_change c WHERE c.account_id = l.account_id ORDER BY id DESC LIMIT 1 OFFSET ?) FROM mail_log l`,
 			func(st *sqlite.Stmt) bool {
-				b, surplus := pruneLog{Account: st.ColumnInt64(0)}, st.ColumnInt64(1)-keptEntries
+				b, surplus := pruneLog{Account: st.ColumnInt64(0)}, st.ColumnInt64(1)
 				n := 0
 				failed = c.Rows("SELECT id, at FROM mail_change WHERE account_id = ? ORDER BY id",
 					func(st *sqlite.Stmt) bool {
@@ -63,7 +63,7 @@ func (x *Index) findExpired(ctx context.Context, before int64) (due []pruneLog, 
 					due = append(due, b)
 				}
 				return failed == nil
-			})
+			}, keptEntries)
 		if err != nil {
 			return err
 		}

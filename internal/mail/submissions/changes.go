@@ -17,21 +17,37 @@ var (
 )
 
 // changeLog numbers the changes of an account's records. Those through floor are forgotten, and a
-// restore begins another epoch. It is zero before the first submission.
-type changeLog struct{ epoch, floor, head int64 }
+// restore begins another epoch. stamp is the [engine.Tx.Stamp] of the last change. It is zero before the first submission.
+type changeLog struct{ epoch, floor, head, stamp int64 }
 
 func readLog(c *engine.Conn, account int64) (l changeLog, err error) {
-	_, err = c.Row("SELECT epoch, floor, head FROM sent_log WHERE account_id = ?", func(st *sqlite.Stmt) {
-		l = changeLog{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2)}
+	_, err = c.Row("SELECT epoch, floor, head, stamp FROM sent_log WHERE account_id = ?", func(st *sqlite.Stmt) {
+		l = changeLog{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2), st.ColumnInt64(3)}
 	}, account)
 	return l, err
 }
 
 func (l changeLog) stateAt(position int64) string {
-	if position == 0 {
+	switch {
+	case position == 0:
 		return "0"
+	case l.stamp == 0:
+		return fmt.Sprintf("%d-%x", position, l.epoch)
 	}
-	return fmt.Sprintf("%d-%x", position, l.epoch)
+	return fmt.Sprintf("%d-%x-%x", position, l.epoch, l.stamp)
+}
+
+// knows reports whether the log has given out a state, and has all changes since.
+func (l changeLog) knows(c *engine.Conn, state string) (bool, error) {
+	var position, epoch int64
+	l.stamp = 0
+	_, _ = fmt.Sscanf(state, "%d-%x-%x", &position, &epoch, &l.stamp) // stateAt checks the form
+	if l.stateAt(position) != state || position < l.floor || position > l.head {
+		return false, nil
+	}
+
+	lost, err := engine.IsLost(c, l.stamp)
+	return !lost, err
 }
 
 // Position returns the number of changes that have led to a state.
@@ -49,9 +65,9 @@ func logChange(t *engine.Tx, trace string) error {
 	account := found[0]
 	t.Touch(-account, account)
 	return t.ExecAll([]string{
-		"INSERT INTO sent_log VALUES (?1, ?2, 0, 1) ON CONFLICT DO UPDATE SET head = head + 1",
+		"INSERT INTO sent_log VALUES (?1, ?2, 0, 1, ?4) ON CONFLICT DO UPDATE SET head = head + 1, stamp = ?4",
 		"UPDATE sent_record SET changed = (SELECT head FROM sent_log WHERE account_id = ?1) WHERE trace = ?3",
-	}, account, t.At, trace)
+	}, account, t.At, trace, t.Stamp())
 }
 
 // State returns the current state of an account's records.
@@ -79,7 +95,10 @@ func (s *Store) Changes(ctx context.Context, account int64, state string, limit 
 	since, out := Position(state), Changes{Records: map[string]Change{}}
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		l, err := readLog(c, account)
-		if err != nil || l.stateAt(since) != state || since < l.floor || since > l.head {
+		if err != nil {
+			return err
+		}
+		if known, err := l.knows(c, state); !known {
 			return err
 		}
 		out.State = l.stateAt(l.head)

@@ -60,6 +60,8 @@ var schema = []engine.Step{{Version: 44, Piece: 634, SQL: []string{
 	`CREATE INDEX sent_origin_header ON sent_origin (account_id, header_id)`,
 	`CREATE TABLE sent_receipt (trace TEXT NOT NULL, address TEXT NOT NULL, account_id INTEGER NOT NULL,
 	report INTEGER NOT NULL, displayed INTEGER NOT NULL, PRIMARY KEY (trace, address)) STRICT, WITHOUT ROWID`,
+}}, {Version: 57, Piece: 32, SQL: []string{
+	`ALTER TABLE sent_log ADD COLUMN stamp INTEGER NOT NULL DEFAULT 0`,
 }}}
 
 var tables = []engine.Table{

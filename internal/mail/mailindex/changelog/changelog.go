@@ -46,7 +46,7 @@ type Entry struct {
 	ModSeq  int64
 }
 
-// Span describes the range of entries in a change log: after Floor, through Newest, without gaps.
+// Span describes the range of entries in a change log: after Floor, through Newest.
 type Span struct{ Floor, Newest int64 }
 
 // Has reports whether the log has reached an entry and holds all later ones.
@@ -85,7 +85,7 @@ func (w *Writer) Add(e Entry) error {
 	if !w.Active() {
 		return nil
 	}
-	w.newest++
+	w.newest = max(w.newest+1, w.tx.Stamp()) // so no number of a lost history returns
 	_, err := w.tx.DB.Exec(`INSERT INTO mail_change (account_id, id, at, kind, mailbox_id, uid,
 		message_id, thread, last_uid, modseq) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
 		w.account, w.newest, w.tx.At, e.Kind, e.Mailbox, e.UID, e.Message, e.Thread.Value(),
