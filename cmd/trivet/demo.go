@@ -10,6 +10,7 @@ import (
 
 	"trivet/auth"
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/feature/sendmail"
 	"trivet/internal/node/demodns"
 	"trivet/node"
 	"trivet/node/config"
@@ -69,6 +70,7 @@ func (c nodeCommands) demoCommand() *cobra.Command {
 				return err
 			}
 			defer os.RemoveAll(dir)
+			defer os.RemoveAll(string(sendmail.MaildropOf(dir)))
 			c.Dir = datadir.Dir(dir)
 		}
 

@@ -101,7 +101,7 @@ func (g *guest) rebootWithCronJob() {
 	const slowStart = "/etc/systemd/system/trivet.service.d/slow.conf"
 	g.run("echo '@reboot root echo booted' >/etc/cron.d/booted")
 	g.run(`mkdir ` + filepath.Dir(slowStart) + `
-		printf '[Service]\nExecStartPre=sh -c "until pgrep -x sendmail; do sleep 1; done; sleep 20"\n' >` + slowStart)
+		printf '[Service]\nExecStartPre=sh -c "until ls /var/lib/trivet-maildrop | grep -q .; do sleep 1; done"\n' >` + slowStart)
 
 	g.reboot()
 	g.await("systemctl is-active trivet")

@@ -50,11 +50,9 @@ func (j *letterJudge) checkOwn() {
 			}
 		}
 	case l.proof != bySendmail:
-	case l.status == 0 && l.stale:
-		j.fail(ruleTrue, "sendmail reports success for an address that does not exist")
 	case l.status != 0 && !l.stale && !slices.ContainsFunc(j.accepted, func(e reachEnd) bool { return e.kind == endsRefused }):
 		j.fail(ruleTrue, "sendmail exits with %d, although nobody refuses the letter", l.status)
-	case l.status != 0 && !j.senderWasTold():
+	case (l.status != 0 || l.stale) && !j.senderWasTold():
 		j.fail(ruleReached, "sendmail exits with %d; want a report for the postmaster", l.status)
 	}
 }

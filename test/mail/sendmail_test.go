@@ -107,9 +107,9 @@ func TestSendmailDeliversDespiteRefusals(t *testing.T) {
 	m := newMachine(w.Appliance("a.example", "ann", "bob"))
 	m.Run("group add board@a.example ann@a.example --senders members")
 
-	for refused, status := range map[string]int{"kim@a.example": 67, "pat@far.example": 77, "board@a.example": 77} {
+	for _, refused := range []string{"kim@a.example", "pat@far.example", "board@a.example"} {
 		name, _, _ := strings.Cut(refused, "@")
-		m.shell(fmt.Sprintf(`printf 'To: root, bob\nSubject: job %s\n\nfailed\n' | ./sendmail bob %s`, name, refused), status, refused)
+		m.shell(fmt.Sprintf(`printf 'To: root, bob\nSubject: job %s\n\nfailed\n' | ./sendmail bob %s`, name, refused), 0, refused)
 		m.Arrives("bob@a.example", "Subject: job "+name, "To: root@a.example,", " bob@a.example")
 		m.Arrives("admin@a.example", "Subject: Undelivered: job "+name, "Final-Recipient: rfc822; "+refused)
 		m.Run("trace "+refused, `"state":"bounced"`)

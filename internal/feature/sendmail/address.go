@@ -25,9 +25,9 @@ func loginOf(uid uint32) string {
 	return number
 }
 
-// send delivers a message of a Unix user. It returns a note if the message has another author than was asked for.
+// send delivers a message of a Unix user. It returns a note if a recipient was refused, or the author replaced.
 func (s *Server) send(ctx context.Context, login string, e Envelope, content io.Reader) (note string, err error) {
-	p := submit.Program{Login: login, Name: e.Name, From: e.From, IsMachine: s.isMachine,
+	p := submit.Program{ID: e.ID, Written: e.Written, Login: login, Name: e.Name, From: e.From, IsMachine: s.isMachine,
 		Outside: s.Outside() != "none" && slices.Contains(strings.Split(s.Outside(), ","), login)}
 	if p.Domain, err = s.homeDomain(ctx); err != nil {
 		return "", err
@@ -37,34 +37,44 @@ func (s *Server) send(ctx context.Context, login string, e Envelope, content io.
 	}
 
 	var to []string
-	var nobodys error // the mail for root
+	var notes []string
 	for _, written := range e.To {
 		addresses, err := s.expand(ctx, written, p.Domain)
 		if err != nil {
 			return "", err
 		}
 		if len(addresses) == 0 {
-			nobodys = failure(exitNoUser, "no administrator can get the mail for root; see 'trivet account set --admin'")
+			notes = []string{noRoot}
 		}
 		to = append(to, addresses...)
 	}
-	if len(to) == 0 && nobodys != nil {
-		return "", nobodys
+	if len(to) == 0 && notes != nil {
+		return "", failure(exitNoUser, noRoot)
 	}
 	slices.Sort(to)
 
 	sent, err := s.Submitter().SendFor(ctx, p, slices.Compact(to), content)
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", err
-	case sent.Refusal != nil:
-		return "", failure(statusOf(sent.Refusal), "the message was sent only to the other recipients: %s", sent.Refusal.Text)
-	case sent.Moved:
-		note = "sent as " + p.Address + ", with " + sent.Replaced + " in Reply-To; give the first as the sender, or log in by SMTP"
-	case sent.Replaced != "":
-		note = "sent as " + p.Address + ", not as " + sent.Replaced + "; give the first as the sender, or log in by SMTP"
 	}
-	return note, nobodys
+	return strings.Join(append(notes, notesOn(sent, p.Address)...), "; "), nil
+}
+
+const noRoot = "no administrator can get the mail for root; see 'trivet account set --admin'"
+
+// notesOn says in what a sent message differs from the one that was asked for.
+func notesOn(sent submit.Sent, author string) (notes []string) {
+	if sent.Refusal != nil {
+		notes = append(notes, "the message was sent only to the other recipients, and the postmaster gets a bounce: "+sent.Refusal.Text)
+	}
+
+	switch {
+	case sent.Moved:
+		notes = append(notes, "sent as "+author+", with "+sent.Replaced+" in Reply-To; give the first as the sender, or log in by SMTP")
+	case sent.Replaced != "":
+		notes = append(notes, "sent as "+author+", not as "+sent.Replaced+"; give the first as the sender, or log in by SMTP")
+	}
+	return notes
 }
 
 // homeDomain returns the hosted domain in which the machine has its name, or else the oldest.

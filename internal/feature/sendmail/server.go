@@ -26,7 +26,7 @@ type Server struct {
 	Hostname  func() string
 	// Outside returns the policy sendmail-outside.
 	Outside func() string
-	// Ready, if set, returns why the node cannot store a message now. The caller then waits.
+	// Ready returns why the node cannot store a message now.
 	Ready func() error
 
 	mu    sync.Mutex
@@ -63,16 +63,14 @@ func (s *Server) Serve(ctx context.Context, l *net.UnixListener) error {
 		}
 
 		_ = conn.SetDeadline(time.Now().Add(timeout)) // an open connection takes it
-		if s.Ready != nil {
-			if err := s.Ready(); err != nil {
-				answer(conn, Result{Status: exitTemporary, Text: "the message was not sent: " + err.Error(), Busy: true})
-				continue
-			}
+		if err := s.Ready(); err != nil {
+			answer(conn, busy(err.Error()))
+			continue
 		}
 
 		uid, err := peerOf(conn)
 		if err != nil || !s.enter(uid) {
-			answer(conn, Result{exitTemporary, "the message was not sent: too many are being sent at once", true})
+			answer(conn, busy("too many messages are being sent at once"))
 			continue
 		}
 
@@ -129,12 +127,32 @@ func (s *Server) spend(uid uint32, recipients int) (ok bool) {
 	return ok
 }
 
+// refund undoes [Server.spend] for a message that will be offered again.
+func (s *Server) refund(uid uint32, recipients int) {
+	s.with(uid, func(u *usage) {
+		u.sent = storage.SubmissionLimit{Messages: max(u.sent.Messages-1, 0), Recipients: max(u.sent.Recipients-int64(recipients), 0)}
+	})
+}
+
 func (s *Server) receive(ctx context.Context, conn io.Reader, uid uint32) Result {
-	var e Envelope
 	in := bufio.NewReaderSize(conn, maxEnvelope)
-	if line, err := in.ReadSlice('\n'); err != nil || json.Unmarshal(line, &e) != nil {
+	e, err := readEnvelope(in)
+	if err != nil {
 		return failure(exitData, "the list of recipients is too long, or cannot be read")
 	}
+	return s.take(ctx, uid, e, in)
+}
+
+func readEnvelope(in *bufio.Reader) (e Envelope, _ error) {
+	line, err := in.ReadSlice('\n')
+	if err == nil {
+		err = json.Unmarshal(line, &e)
+	}
+	return e, err
+}
+
+// take delivers a Unix user's message, within that user's limits.
+func (s *Server) take(ctx context.Context, uid uint32, e Envelope, content io.Reader) Result {
 	if !s.spend(uid, len(e.To)) {
 		return failure(exitTemporary, "this user has sent as much as the policies submission-messages and submission-recipients allow in an hour")
 	}
@@ -142,11 +160,16 @@ func (s *Server) receive(ctx context.Context, conn io.Reader, uid uint32) Result
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	note, err := s.send(ctx, loginOf(uid), e, &exactly{io.LimitedReader{R: in, N: e.Size}})
-	if err != nil {
-		return s.resultOf(err)
+	note, err := s.send(ctx, loginOf(uid), e, &exactly{io.LimitedReader{R: content, N: e.Size}})
+	if err == nil {
+		return Result{Text: note}
 	}
-	return Result{Text: note}
+
+	result := s.resultOf(err)
+	if !result.bounced {
+		s.refund(uid, len(e.To))
+	}
+	return result
 }
 
 func (s *Server) resultOf(err error) Result {
@@ -158,7 +181,7 @@ func (s *Server) resultOf(err error) Result {
 	if refusal.Temporary() {
 		return failure(exitTemporary, "%s", refusal.Text)
 	}
-	return failure(statusOf(refusal), "the message was sent to nobody: %s", refusal.Text)
+	return Result{Status: statusOf(refusal), Text: "the message was sent to nobody: " + refusal.Text, bounced: true}
 }
 
 // statusOf returns the exit status for a permanent refusal.

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"trivet/internal/base/lazyregexp"
 	"trivet/internal/base/textutil"
@@ -19,9 +20,12 @@ import (
 // Program is a program on this machine that sends mail. It has not logged in, so groups and forwards treat it
 // like another server. But its header is repaired, and its mail waits for a full mailbox.
 type Program struct {
-	Login   string // of its Unix user
-	Address string // stands for that user, and is no account's
-	Domain  string // the hosted domain that signs, and whose postmaster gets the bounces
+	// ID tells a message without a Message-ID from an equal one, so that a retry is delivered once. It may be empty.
+	ID      string
+	Written time.Time // the date of a message that has none; zero for now
+	Login   string    // of its Unix user
+	Address string    // stands for that user, and is no account's
+	Domain  string    // the hosted domain that signs, and whose postmaster gets the bounces
 	// Outside lets it write to other mail systems, and use unassigned addresses of hosted domains in From.
 	Outside bool
 	// Name and From make the author of a message that has none. Either may be empty.
@@ -64,7 +68,9 @@ func (s *Service) SendFor(ctx context.Context, p Program, to []string, content i
 	case err == nil:
 		return Sent{}, cmp.Or(cmp.Or(p.refusals...), errNoUser)
 	case !refusal.Temporary():
-		if err := t.reportRefusal(ctx, head, refusal); err != nil {
+		if err := t.reportRefusal(ctx, head, refusal); err != nil && s.Refusal("sendmail", err).Temporary() {
+			return Sent{}, err // so that the message is offered, and reported, again
+		} else if err != nil {
 			s.cfg.Logger.Warn("the postmaster was not told of a refusal", "id", t.id, "error", err)
 		}
 	}
@@ -98,7 +104,10 @@ func (t *Transaction) repairForProgram(ctx context.Context, m *Message) error {
 		h.from, h.has["From"] = []string{p.defaultAuthor()}, true
 		h.add("From", formatMailbox(shortName(p.Name), h.from[0]))
 	}
-	t.complete(m, h, p.Address)
+	h.complete(p.Address, t.id, cmp.Or(p.Written, m.received))
+	if !h.has["Message-ID"] {
+		m.id = deriveID(m.id, p.Login+" "+cmp.Or(p.ID, t.id))
+	}
 	h.replaceSender(p.Address)
 	h.qualifyRecipients(p.Domain)
 	m.header, m.separator = h.bytes(), crlf

@@ -52,7 +52,10 @@ func (t *Transaction) repair(ctx context.Context, m *Message) error {
 		from = t.sender.Path.String()
 	}
 
-	t.complete(m, h, from)
+	h.complete(from, t.id, m.received)
+	if !h.has["Message-ID"] {
+		t.NeverRepeats(m)
+	}
 	if resender != nil {
 		t.resend(ctx, m, h, resender)
 		return nil
@@ -69,13 +72,6 @@ func (t *Transaction) repair(ctx context.Context, m *Message) error {
 	m.header = h.bytes()
 	m.setAuthor(h.from[0])
 	return nil
-}
-
-func (t *Transaction) complete(m *Message, h *parsedHeader, from string) {
-	h.complete(from, t.id, m.received)
-	if !h.has["Message-ID"] {
-		t.NeverRepeats(m)
-	}
 }
 
 // checkAuthors refuses an author that the user may not send as, unless the user passes the message

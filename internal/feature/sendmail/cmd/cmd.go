@@ -12,7 +12,7 @@ import (
 )
 
 const description = `Send the message on standard input, as cron, mail and PHP do. It needs no password.
-Mail for root reaches the administrators.
+Mail for root reaches the administrators. While the node is down, messages wait beside its data directory.
 
   -t          also send to the addresses in To, Cc and Bcc
   -i, -oi     do not end the message at a line with a single dot
@@ -47,7 +47,7 @@ func Command(c *cli.Invocation) *cobra.Command {
 			return err
 		}
 
-		result := sendmail.SendPatiently(cmd.Context(), cmp.Or(call.Dir, string(c.Dir)), call.Envelope, content)
+		result := sendmail.Send(cmd.Context(), cmp.Or(call.Dir, string(c.Dir)), call.Envelope, content)
 		if result.Status != 0 {
 			return result
 		}

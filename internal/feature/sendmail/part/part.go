@@ -27,12 +27,16 @@ func Feature(r *replica.Replica, submitter func() *submit.Service) feature.Part 
 	e := &entrance{dir: string(r.Dir), server: &sendmail.Server{Store: r.Store, Submitter: submitter, Hostname: r.Hostname,
 		Outside: func() string { return string(r.Effective().SendmailOutside) }}}
 	e.server.Ready = func() error { return r.Raft.Ready() }
+	m := &maildrop{pickup: sendmail.Pickup{Server: e.server, Maildrop: sendmail.MaildropOf(e.dir), Log: r.Log}}
 
 	return feature.Part{
 		Name: "sendmail",
-		Jobs: feature.Loop("take mail from sendmail", work.Internal, e.run),
+		Jobs: func() []work.Job {
+			return append(feature.Loop("take mail from sendmail", work.Internal, e.run)(), feature.Loop("empty the maildrop", work.Internal, m.run)()...)
+		},
 		Findings: []feature.Check{
 			{Topic: health.Network, Scope: feature.Machine, Run: e.check},
+			{Topic: health.Setup, Scope: feature.Machine, Run: m.check},
 			{Topic: health.Setup, Scope: feature.Machine, Run: checkLink(r)},
 		},
 		None: feature.Operations | feature.Pages,
