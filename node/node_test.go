@@ -49,7 +49,7 @@ func setUpNode(t *testing.T, change ...func(*config.Settings)) Options {
 	}
 
 	admin := storage.NewAccount{Address: "admin@example.org", Admin: true, Verifier: verifier}
-	if _, err := SetUp(t.Context(), dir, FirstAdmin{NewAccount: admin}, "example.org", "", s); err != nil {
+	if err := SetUp(t.Context(), dir, FirstAdmin{NewAccount: admin}, "example.org", "", s); err != nil {
 		t.Fatal(err)
 	}
 	return Options{Dir: dir, Settings: s, Log: slog.New(slog.DiscardHandler)}

@@ -13,7 +13,6 @@ import (
 	"trivet/node/config"
 	"trivet/node/datadir"
 	"trivet/node/replica"
-	"trivet/node/zone"
 	"trivet/raft"
 	"trivet/storage"
 	"trivet/web"
@@ -30,18 +29,12 @@ type FirstAdmin struct {
 }
 
 // SetUp creates the first node of a cluster in an empty directory, whose lock the caller must hold.
-// It sets the service name unless that is empty, and returns the DNS records to publish for the domain.
-func SetUp(
-	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain, service string, s config.Settings,
-) (records []zone.Record, err error) {
+// It sets the service name unless that is empty.
+func SetUp(ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain, service string, s config.Settings) error {
 	first := initialData{admin: admin, domain: domain, service: service}
 	first.policies, s = s.CutPolicies()
 
-	err = dir.Install(s, func(partial datadir.Dir) (err error) {
-		records, err = bootstrapCluster(ctx, partial, first, s)
-		return err
-	})
-	return records, err
+	return dir.Install(s, func(partial datadir.Dir) error { return bootstrapCluster(ctx, partial, first, s) })
 }
 
 // initialData holds the contents of a new cluster.
@@ -53,59 +46,50 @@ type initialData struct {
 	policies policy.Values
 }
 
-// bootstrapCluster bootstraps a single-node cluster, creates the domain and its administrator, and
-// returns the domain's DNS records.
-func bootstrapCluster(
-	ctx context.Context, dir datadir.Dir, first initialData, s config.Settings,
-) (records []zone.Record, err error) {
+// bootstrapCluster bootstraps a single-node cluster, and creates the domain and its administrator.
+func bootstrapCluster(ctx context.Context, dir datadir.Dir, first initialData, s config.Settings) error {
 	log := slog.New(slog.DiscardHandler)
 	if err := raft.Bootstrap(replica.RaftConfig(dir, s, log, nil)); err != nil {
-		return nil, err
+		return err
 	}
 
 	n, err := openOffline(dir, s, log)
 	if err != nil {
-		return nil, err
+		return err
 	}
 
-	records, err = n.initializeCluster(ctx, first)
-	return records, errors.Join(err, n.Close())
+	return errors.Join(n.initializeCluster(ctx, first), n.Close())
 }
 
-// initializeCluster fills the empty state of a new cluster, and returns its domain's DNS records.
-func (n *Node) initializeCluster(ctx context.Context, first initialData) ([]zone.Record, error) {
+// initializeCluster fills the empty state of a new cluster.
+func (n *Node) initializeCluster(ctx context.Context, first initialData) error {
 	limited, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 
 	if err := n.WaitReady(limited); err != nil {
-		return nil, err
+		return err
 	}
 	if err := n.cluster.RaiseLevel(limited); err != nil {
-		return nil, err
+		return err
 	}
 
 	if err := n.createInitialData(limited, first.admin, first.domain); err != nil {
-		return nil, err
+		return err
 	}
 	if len(first.policies) > 0 {
 		if err := n.SaveSetting(limited, policy.Setting, first.policies); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if first.service != "" {
 		if _, err := n.cluster.SetName(limited, cluster.NameRequest{Name: first.service}); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	if err := n.certs.Load(); err != nil {
-		return nil, err
+	if err := n.certs.Load(); err != nil || first.settings == "" {
+		return err
 	}
-
-	records, err := n.zones.FirstRecords(limited, first.domain)
-	if err != nil || first.settings == "" {
-		return records, err
-	}
-	return records, n.applySettings(ctx, first.settings) // a long text may take longer than setupTimeout
+	return n.applySettings(ctx, first.settings) // a long text may take longer than setupTimeout
 }
 
 func (n *Node) createInitialData(ctx context.Context, admin FirstAdmin, domain string) error {

@@ -30,7 +30,7 @@ func SetUpByPlan(ctx context.Context, dir datadir.Dir, s config.Settings, log *s
 		return err
 	}
 
-	policies, machine := s.CutPolicies()
+	policies, machine := s.CutSharedPolicies()
 	found := func(partial datadir.Dir, s config.Settings) error {
 		first, err := readInitialData(plan)
 		if err != nil {
@@ -39,8 +39,7 @@ func SetUpByPlan(ctx context.Context, dir datadir.Dir, s config.Settings, log *s
 
 		first.policies = policies
 		log.Info("founding a cluster", "admin", plan.Admin, "hint", "'trivet domain dns "+first.domain+"' lists its DNS records")
-		_, err = bootstrapCluster(ctx, partial, first, s)
-		return err
+		return bootstrapCluster(ctx, partial, first, s)
 	}
 	if !plan.Alone() {
 		return cluster.Enter(ctx, dir, s, log, plan, found)

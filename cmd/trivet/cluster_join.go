@@ -14,11 +14,14 @@ import (
 	"trivet/node/config"
 )
 
+const plainJoinHelp = "join without a master key, although the cluster is encrypted"
+
 func (c clusterCommands) joinCommand() *cobra.Command {
 	cmd := cli.Command("join TOKEN",
 		"Set up an empty data directory as a new node of the token's cluster", 1, 1, nil)
 	strict := cmd.Flags().Bool("strict", false,
 		"refuse, and leave the token unused, unless all connections are known to work")
+	plain := cmd.Flags().Bool("plain", false, plainJoinHelp)
 	load := newNodeFlags(cmd, cluster.JoinSettings())
 	cli.HideDefaults(cmd, config.KeyListen)
 	cmd.Long += `
@@ -41,7 +44,7 @@ The command warns if this machine and the nodes cannot connect to each other.`
 				errors.New("a node of a cluster needs a listener cluster=ADDR in --listen"))
 		}
 
-		options := cluster.JoinOptions{Given: cmd.Flags().Changed, Strict: *strict}
+		options := cluster.JoinOptions{Given: cmd.Flags().Changed, Strict: *strict, Plain: *plain}
 		j, err := cluster.Join(cmd.Context(), c.Dir, t, s, options)
 		if err != nil {
 			return err

@@ -188,7 +188,7 @@ func (c nodeCommands) prepareDemo(
 	defer unlock()
 
 	s.Node = config.NewNodeID()
-	_, err = node.SetUp(ctx, c.Dir, node.FirstAdmin{
+	err = node.SetUp(ctx, c.Dir, node.FirstAdmin{
 		NewAccount: storage.NewAccount{
 			Address:  admin.Address,
 			Name:     admin.Name,

@@ -6,18 +6,14 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/base/dnspurpose"
-	"trivet/internal/base/printable"
 	"trivet/internal/base/textutil"
 	"trivet/internal/node/singlestack"
 	"trivet/node"
 	"trivet/node/config"
-	"trivet/node/zone"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -56,11 +52,7 @@ func (c nodeCommands) setupCommand() *cobra.Command {
 			fmt.Fprintf(c.Err, "warning: %s; %s\n", f.Found, f.Advice)
 		}
 
-		text := made.fullText
-		if isTerminal(printable.Unwrap(c.Out)) {
-			text = made.shortText
-		}
-		return c.Print(made, func(w io.Writer) { text(w, c.Dir.Flag()) })
+		return c.Print(made, func(w io.Writer) { made.text(w, c.Dir.Flag()) })
 	}
 	return cmd
 }
@@ -89,28 +81,24 @@ type installation struct {
 	Address  string `json:"address"`            // of the administrator
 	Password string `json:"password,omitempty"` // only if it was generated
 	// URL is the single-use link to the setup wizard, or empty without an HTTPS listener.
-	URL      string        `json:"url,omitempty"`
-	LocalURL string        `json:"local_url,omitempty"` // the same link, over loopback
-	Records  []zone.Record `json:"records"`
+	URL      string `json:"url,omitempty"`
+	LocalURL string `json:"local_url,omitempty"` // the same link, over loopback
 }
 
-// shortText is for a terminal. It ends with the password, which must not scroll out of sight.
-func (i installation) shortText(w io.Writer, dataFlag string) {
-	needed := slices.DeleteFunc(slices.Clone(i.Records), func(r zone.Record) bool {
-		return r.Type != "PTR" && dnspurpose.Of(r.Type, r.Name, i.Domain) == ""
-	})
+// text ends with the password, which must not scroll out of sight.
+func (i installation) text(w io.Writer, dataFlag string) {
+	fmt.Fprintf(w, "%s is set up for %s; its administrator is %s\n\n%s\n", i.Data, i.Domain, i.Address, thenStart(dataFlag))
 
-	fmt.Fprintf(w, "%s is set up for %s. Publish the DNS records that mail needs:\n\n", i.Data, i.Domain)
-	zone.File(i.Domain, needed)(w)
-	fmt.Fprintf(w, "\nThe other records can wait. Once the server runs, list them with:\n  trivet domain dns %s%s\n",
-		i.Domain, dataFlag)
+	fmt.Fprintf(w, "\nOnce it runs:\n\n")
+	fmt.Fprintf(w, "  trivet domain dns %s%s\tthe DNS records to publish\n", i.Domain, dataFlag)
+	fmt.Fprintf(w, "  trivet domain check %s%s\tcheck them\n", i.Domain, dataFlag)
+	fmt.Fprintf(w, "  trivet certificate acme --agree%s\tcertificates from Let's Encrypt\n", dataFlag)
+	fmt.Fprintf(w, "  trivet doctor%s\tcheck that mail can be sent and received\n", dataFlag)
 
-	fmt.Fprintf(w, "\nNext, start the service, or run: trivet serve%s\n", dataFlag)
-	i.printLinks(w, "Then finish the setup in a browser, within a day. The link works once,\n"+
-		"and the browser warns until there is a certificate:\n")
-
-	fmt.Fprintf(w, "\nadministrator: %s\n", i.Address)
-	i.printPassword(w)
+	i.printLinks(w)
+	if i.Password != "" {
+		fmt.Fprintf(w, "\npassword (shown only now): %s\n", i.Password)
+	}
 }
 
 // thenStart advises to start a node. One that needs no --data is usually that of a service or a container.
@@ -121,36 +109,11 @@ func thenStart(dataFlag string) string {
 	return "Then run: trivet serve" + dataFlag
 }
 
-// fullText is for a pipe or a file. Scripts read it, so it stays as it was released.
-func (i installation) fullText(w io.Writer, dataFlag string) {
-	fmt.Fprintf(w, "%s is set up for %s; its administrator is %s\n", i.Data, i.Domain, i.Address)
-	i.printPassword(w)
-
-	fmt.Fprintf(w, "\nPublish these DNS records:\n\n")
-	zone.File(i.Domain, i.Records)(w)
-
-	fmt.Fprintf(w, "\nThen run: trivet serve%s\n", dataFlag)
-	i.printLinks(w, "\nand open in a browser, within a day (the link works once; "+
-		"until there is a certificate, the browser warns):\n\n")
-
-	fmt.Fprintf(w, "\nOnce it runs and the records are published:\n\n")
-	fmt.Fprintf(w, "  trivet certificate acme --agree%s\tcertificates that clients accept, "+
-		"from Let's Encrypt\n", dataFlag)
-	fmt.Fprintf(w, "  trivet domain check %s%s\tcheck the DNS records\n",
-		i.Domain, dataFlag)
-	fmt.Fprintf(w, "  trivet doctor%s\tcheck that mail can be sent and received\n", dataFlag)
-}
-
-func (i installation) printPassword(w io.Writer) {
-	if i.Password != "" {
-		fmt.Fprintf(w, "password (shown only now): %s\n", i.Password)
-	}
-}
-
 // printLinks prints the wizard's links below an introduction, or nothing if there are none.
-func (i installation) printLinks(w io.Writer, introduction string) {
+func (i installation) printLinks(w io.Writer) {
 	if i.URL != "" || i.LocalURL != "" {
-		fmt.Fprint(w, introduction)
+		fmt.Fprint(w, "\nOr finish the setup in a browser, within a day. The link works once,\n"+
+			"and the browser warns until there is a certificate:\n\n")
 	}
 
 	for _, url := range []string{i.URL, i.LocalURL} {
@@ -189,8 +152,7 @@ func (c nodeCommands) setup(
 		Token:      hash,
 	}
 
-	records, err := node.SetUp(ctx, c.Dir, first, domain, service, s)
-	if err != nil {
+	if err := node.SetUp(ctx, c.Dir, first, domain, service, s); err != nil {
 		return installation{}, fmt.Errorf("set up %s: %w", c.Dir, err)
 	}
 
@@ -202,7 +164,6 @@ func (c nodeCommands) setup(
 		Domain:   domain,
 		Address:  admin,
 		Password: password,
-		Records:  records,
 	}
 
 	made.URL, made.LocalURL = firstRunURLs(s, cmp.Or(service, made.Hostname), token)

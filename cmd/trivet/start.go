@@ -48,11 +48,13 @@ func (c nodeCommands) startCommand() *cobra.Command {
 	flags.StringSliceVar(&st.members, "members", nil, "the three `NAMES` of a cluster, each HOST or HOST:PORT; the same on all")
 	flags.StringVar(&st.secretFile, "cluster-secret-file", "", "`FILE` with the members' secret of at least 32 random characters")
 	flags.StringVar(&st.plan.InvitationFile, "invitation-file", "", "`FILE` with a token of 'trivet cluster invite', to join with")
+	flags.BoolVar(&st.plan.Plain, "plain", false, plainJoinHelp)
 	st.load = settingFlags(cmd, config.Default())
 
 	cmd.Long += `
 Every flag is also a variable, such as TRIVET_ADMIN_PASSWORD_FILE, and a key of --config.
 Flags override variables, these override --config, and that overrides node.toml.
+The first start saves its settings there. One that came from a variable ends with that variable.
 The command can be killed and repeated at any time.`
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return st.run(cmd.Context()) }
 	return cmd
@@ -76,6 +78,14 @@ func (st *starter) run(ctx context.Context) error {
 	}
 	if err != nil {
 		return err
+	}
+
+	dropped, err := st.Dir.DropRemovedVariables(st.flags, withSieve(config.Default()).Listen)
+	if err != nil {
+		return err
+	}
+	if len(dropped) > 0 {
+		log.Info("dropped the settings whose variables are no longer set", "keys", strings.Join(dropped, ","))
 	}
 
 	s, err := st.settings()
@@ -106,7 +116,15 @@ func (st *starter) setUpIfEmpty(ctx context.Context, log *slog.Logger) error {
 			return config.Usagef("leave out node: a member gets a new ID whenever it joins")
 		}
 
-		if st.plan.Given, err = st.explicitKeys(); err != nil {
+		prepared, err := os.ReadFile(st.Dir.SettingsFile())
+		if err != nil && !os.IsNotExist(err) {
+			return err
+		}
+		if err := s.MarkVariables(st.flags, prepared); err != nil {
+			return err
+		}
+
+		if st.plan.Given, err = st.explicitKeys(prepared); err != nil {
 			return err
 		}
 		if !st.plan.Given(config.KeyListen) {
@@ -117,14 +135,9 @@ func (st *starter) setUpIfEmpty(ctx context.Context, log *slog.Logger) error {
 }
 
 // explicitKeys returns a function that reports whether a flag or a prepared node.toml sets a key.
-func (st *starter) explicitKeys() (func(key string) bool, error) {
-	text, err := os.ReadFile(st.Dir.SettingsFile())
-	if err != nil && !os.IsNotExist(err) {
-		return nil, err
-	}
-
+func (st *starter) explicitKeys(text []byte) (func(key string) bool, error) {
 	var prepared map[string]any
-	err = toml.Unmarshal(bytes.TrimPrefix(text, []byte(config.ByteOrderMark)), &prepared)
+	err := toml.Unmarshal(bytes.TrimPrefix(text, []byte(config.ByteOrderMark)), &prepared)
 	return func(key string) bool { return prepared[key] != nil || st.flags.Changed(key) }, err
 }
 

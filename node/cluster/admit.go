@@ -30,6 +30,7 @@ type joinRequest struct {
 	Level   int    `json:"level"`   // feature level of its release
 
 	Encrypted bool   `json:"encrypted,omitempty"` // it has a master key
+	Plain     bool   `json:"plain,omitempty"`     // it may lack one
 	Address   string `json:"address,omitempty"`   // its cluster address, if it has chosen one
 }
 

@@ -30,16 +30,31 @@ func (m *Membership) requiresEncryption(ctx context.Context) (bool, error) {
 	return policy.Nodes, err
 }
 
-// refusePlain returns an error if a joining node lacks the encryption that the cluster requires.
+// refusePlain returns an error if a joining node lacks the encryption that the cluster has or requires.
 func (m *Membership) refusePlain(ctx context.Context, in joinRequest) error {
 	required, err := m.requiresEncryption(ctx)
-	if err != nil || in.Encrypted || !required {
+	if err != nil || in.Encrypted {
 		return err
 	}
-	return control.Invalid("join", "this cluster requires encrypted nodes; the token is still unused: "+
-		"run 'trivet encryption key FILE', and join with --%s FILE", encryption.KeyFileSetting)
+	if required {
+		return control.Invalid("join", "this cluster requires encrypted nodes; the token is still unused: "+
+			"run 'trivet encryption key FILE', and join with --%s FILE", encryption.KeyFileSetting)
+	}
+
+	encrypted, err := m.encrypted(ctx)
+	if err != nil || !encrypted || in.Plain {
+		return err
+	}
+	return errPlainNewcomer
 }
 
-const plainWarning = "the cluster is encrypted, but this node is not, and its first start copies all mail and keys " +
-	"onto its disk; before that, run 'trivet encryption key FILE' and 'trivet encryption enable --" +
-	encryption.KeyFileSetting + " FILE'"
+// refusePlain is the joining node's own check, because a node of 0.7.0 admits it.
+func (o offer) refusePlain(plain bool) error {
+	if o.Encrypted && !crypt.On() && !plain {
+		return errPlainNewcomer
+	}
+	return nil
+}
+
+var errPlainNewcomer = control.Invalid("join", "the cluster is encrypted, but this node is not, and would get all mail "+
+	"and keys: run 'trivet encryption key FILE', and join with --%s FILE, or else with --plain", encryption.KeyFileSetting)

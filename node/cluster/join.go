@@ -73,7 +73,8 @@ var errOtherCluster = errors.New("the server does not belong to the token's clus
 	"the hash of its certificate authority differs")
 
 // askToJoin exchanges a token for credentials at the first node that answers.
-func askToJoin(ctx context.Context, t Token, s config.Settings, key *ecdsa.PrivateKey) (*credentials, joinAnswer, error) {
+func (e enrolment) askToJoin(ctx context.Context, s config.Settings) (*credentials, joinAnswer, error) {
+	t, key := e.token, e.key
 	template := &x509.CertificateRequest{Subject: pkix.Name{CommonName: string(s.Node)}}
 	request, err := x509.CreateCertificateRequest(rand.Reader, template, key)
 	if err != nil {
@@ -81,7 +82,7 @@ func askToJoin(ctx context.Context, t Token, s config.Settings, key *ecdsa.Priva
 	}
 	var answer joinAnswer
 	in := joinRequest{Secret: t.secret[:], Node: string(s.Node), Request: request, Level: storage.Level,
-		Address: string(s.ClusterAddress), Encrypted: crypt.On()}
+		Address: string(s.ClusterAddress), Encrypted: crypt.On(), Plain: e.plain}
 	if err := askAny(ctx, t, pathJoin, in, &answer); err != nil {
 		return nil, answer, err
 	}
@@ -140,6 +141,8 @@ type JoinOptions struct {
 	Given func(key string) bool
 	// Strict fails, instead of warning, unless this machine and the nodes can connect to each other.
 	Strict bool
+	// Plain lets a node without a master key join an encrypted cluster.
+	Plain bool
 }
 
 // Join sets up an empty data directory as a new member of the token's cluster. It makes all
@@ -174,27 +177,27 @@ func Join(
 		return JoinResult{}, err
 	}
 
-	result, err := enrolment{token: t, key: key, given: options.Given}.complete(ctx, dir, s)
+	result, err := enrolment{token: t, key: key, given: options.Given, plain: options.Plain}.complete(ctx, dir, s)
 	result.Warnings, result.Occupant = warnings, occupant
 	return result, err
 }
 
 // An enrolment makes an empty directory a member, for 'cluster join' and for 'start'.
 type enrolment struct {
-	token      Token
-	key        *ecdsa.PrivateKey
-	given      func(key string) bool // as in [JoinOptions]
-	unattended bool                  // nobody reads warnings
+	token Token
+	key   *ecdsa.PrivateKey
+	given func(key string) bool // as in [JoinOptions]
+	plain bool                  // likewise
 }
 
 // complete redeems the token, and writes the node's files with what the cluster offers.
 func (e enrolment) complete(ctx context.Context, dir datadir.Dir, s config.Settings) (JoinResult, error) {
-	credentials, answer, err := askToJoin(ctx, e.token, s, e.key)
+	credentials, answer, err := e.askToJoin(ctx, s)
 	if err != nil {
 		return JoinResult{}, err
 	}
-	if e.unattended && answer.Encrypted && !crypt.On() {
-		return JoinResult{}, errPlainNewcomer
+	if err := answer.refusePlain(e.plain); err != nil {
+		return JoinResult{}, err
 	}
 
 	if e.given != nil {
@@ -223,6 +226,9 @@ func (options JoinOptions) prepare(
 	if _, isText := errors.AsType[*json.SyntaxError](err); isText || err == nil && len(o.Taken) == 0 {
 		return nil, "", errOldCluster
 	}
+	if err == nil {
+		err = o.refusePlain(options.Plain)
+	}
 	if err == nil && options.Given != nil {
 		err = o.apply(s, options.Given)
 	}
@@ -238,9 +244,6 @@ func (options JoinOptions) prepare(
 	}
 
 	warnings, err = options.tolerate(problems...)
-	if o.Encrypted && !crypt.On() {
-		warnings = append(warnings, plainWarning)
-	}
 	return slices.Concat(warnings, o.differences(s.Listen)), occupant, err
 }
 

@@ -26,7 +26,6 @@ import (
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
-	"trivet/storage"
 )
 
 const (
@@ -157,7 +156,7 @@ func (n *newcomer) round(ctx context.Context) error {
 }
 
 func (n *newcomer) found() error {
-	_, s := n.settings.CutPolicies() // firstState stores them for the cluster
+	_, s := n.settings.CutSharedPolicies() // firstState stores them for the cluster
 	s.Node = n.nodeID(nil)
 
 	return n.dir.Install(s, func(partial datadir.Dir) error {
@@ -202,16 +201,8 @@ func (n *newcomer) redeem(ctx context.Context, t Token) error {
 		return err
 	}
 
-	_, err = enrolment{token: t, key: key, given: n.plan.Given, unattended: true}.complete(ctx, n.dir, s)
+	_, err = enrolment{token: t, key: key, given: n.plan.Given, plain: n.plan.Plain}.complete(ctx, n.dir, s)
 	return err
-}
-
-// errPlainNewcomer takes the place of plainWarning, which nobody would read before the mail is copied.
-var errPlainNewcomer = &storage.Error{
-	Op:   "join",
-	Kind: storage.KindInvalid,
-	Err:  errors.New("the cluster is encrypted, but this node is not"),
-	Hint: "run 'trivet encryption key FILE', and set encryption-key-file",
 }
 
 // nodeID returns an ID like mx1-3fa2b1c0. It differs for each incarnation and invitation.

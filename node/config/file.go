@@ -33,10 +33,12 @@ const ByteOrderMark = "\ufeff"
 
 // Read applies the settings in data, the contents of a node.toml. path is used only in errors.
 func (s *Settings) Read(data []byte, path string) error {
-	var values map[string]any
-	if err := toml.Unmarshal(bytes.TrimPrefix(data, []byte(ByteOrderMark)), &values); err != nil {
+	values, err := parseFile(data)
+	if err != nil {
 		return fmt.Errorf("read settings %s: %w", path, err)
 	}
+
+	s.readMarks(data)
 	for _, k := range s.Keys() {
 		if value, ok := values[k.Name]; ok {
 			if err := k.Value.Set(tomlflag.Format(value)); err != nil {
@@ -53,6 +55,11 @@ func (s *Settings) Read(data []byte, path string) error {
 	return nil
 }
 
+func parseFile(data []byte) (values map[string]any, err error) {
+	err = toml.Unmarshal(bytes.TrimPrefix(data, []byte(ByteOrderMark)), &values)
+	return values, err
+}
+
 func (s *Settings) closestKey(name string) string {
 	distance := func(k Key) int {
 		return levenshtein.ComputeDistance(strings.ToLower(name), k.Name)
@@ -63,6 +70,10 @@ func (s *Settings) closestKey(name string) string {
 // File returns a node.toml with the listeners, and all settings that differ from the defaults. It always has the
 // heartbeat, which must be the same on all nodes, whatever their release's default is.
 func (s Settings) File() ([]byte, error) {
+	if err := s.revertToPrepared(); err != nil {
+		return nil, err
+	}
+
 	standard := Default()
 	values := map[string]any{KeyListen: map[string]string(s.Listen), "heartbeat": s.Heartbeat.String()}
 	for i, k := range standard.Keys() {
@@ -73,5 +84,5 @@ func (s Settings) File() ([]byte, error) {
 	}
 	body, err := toml.Marshal(values)
 	return append([]byte("# This node's own settings. 'trivet help node.toml' lists all keys; "+
-		"each is also a flag.\n"), body...), err
+		"each is also a flag.\n"), s.withMarks(body)...), err
 }

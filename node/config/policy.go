@@ -39,3 +39,16 @@ func (s Settings) CutPolicies() (own map[string]string, rest Settings) {
 	s.policyGiven = givenPolicies{}
 	return own, s
 }
+
+// CutSharedPolicies is like [Settings.CutPolicies] for a new cluster. A policy from a variable stays the node's own,
+// so that it ends with the variable.
+func (s Settings) CutSharedPolicies() (shared map[string]string, rest Settings) {
+	shared, rest = s.CutPolicies()
+	for _, k := range rest.Policies() {
+		if _, own := s.fromVariables[k.Name]; own {
+			_ = k.Value.Set(shared[k.Name]) // it was valid before
+			delete(shared, k.Name)
+		}
+	}
+	return shared, rest
+}

@@ -99,6 +99,9 @@ type Settings struct {
 	LoginLockout         Duration
 	MaxIsolation         Duration
 	RequestMemory        Size
+
+	// fromVariables has the keys that variables set, each with its value in a prepared node.toml or nil.
+	fromVariables map[string]any
 }
 
 // Defaults and bounds that no other package defines.
@@ -371,6 +374,9 @@ func (s *Settings) Override(flags *pflag.FlagSet) error {
 		if flag := flags.Lookup(k.Name); flag != nil && flag.Changed {
 			if err := k.Value.Set(flag.Value.String()); err != nil {
 				return Usagef("--%s: %w", k.Name, err)
+			}
+			if !isFromVariable(flag) {
+				delete(s.fromVariables, k.Name)
 			}
 		}
 	}

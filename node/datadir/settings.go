@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/spf13/pflag"
+
 	"trivet/node/config"
 )
 
@@ -37,6 +39,23 @@ func (d Dir) SaveListener(name, address string) (config.ListenMap, error) {
 		return nil, fmt.Errorf("cannot edit %s; set %s = %q under [listen], and try again", path, name, address)
 	}
 	return listen, WriteFile(path, text)
+}
+
+// DropRemovedVariables edits node.toml by [config.DropRemovedVariables], and follows a symbolic link.
+func (d Dir) DropRemovedVariables(flags *pflag.FlagSet, listen config.ListenMap) (dropped []string, _ error) {
+	path, err := filepath.EvalSymlinks(d.SettingsFile())
+	if err != nil {
+		return nil, err
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+
+	if text, dropped = config.DropRemovedVariables(text, flags, listen); dropped == nil {
+		return nil, nil
+	}
+	return dropped, WriteFile(path, text)
 }
 
 func listenersIn(text []byte, path string) (config.ListenMap, error) {

@@ -108,17 +108,6 @@ func (z *Zones) Records(ctx context.Context, in control.Named) ([]Record, error)
 	return p.records(), nil
 }
 
-// FirstRecords is like Records, but does not ask the DNS.
-func (z *Zones) FirstRecords(ctx context.Context, domain string) ([]Record, error) {
-	p, err := z.publication(ctx, domain)
-	if err != nil {
-		return nil, err
-	}
-
-	p.today.err = errNotSurveyed
-	return p.records(), nil
-}
-
 // records returns all records: first those in the domain's zone, then those in other zones.
 func (p publication) records() []Record {
 	out := slices.Concat(p.mail(), p.serviceRecords(), p.hostRecords(), p.senders(), p.security(), p.services())

@@ -3,7 +3,6 @@ package zone
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"slices"
@@ -24,8 +23,6 @@ const (
 	// mxLife is how long the served MTA-STS policy relies on one lookup of the MX records.
 	mxLife = time.Minute
 )
-
-var errNotSurveyed = errors.New("the DNS was not asked")
 
 // survey holds the records that a domain has today, as far as the advice depends on them.
 type survey struct {

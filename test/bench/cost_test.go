@@ -151,7 +151,7 @@ func startInProcess(t *testing.T) inProcess {
 		t.Fatal(err)
 	}
 	admin := node.FirstAdmin{NewAccount: storage.NewAccount{Address: n.user, Admin: true, Verifier: verifier}}
-	if _, err := node.SetUp(t.Context(), dir, admin, domain, "", settings); err != nil {
+	if err := node.SetUp(t.Context(), dir, admin, domain, "", settings); err != nil {
 		t.Fatal(err)
 	}
 	n.Node, err = node.Open(t.Context(),

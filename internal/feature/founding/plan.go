@@ -16,6 +16,8 @@ type Plan struct {
 	InvitationFile string
 	// Given reports whether the operator has chosen a setting, which a joining node then keeps.
 	Given func(key string) bool
+	// Plain lets a node without a master key join an encrypted cluster.
+	Plain bool
 
 	// Only the node that founds the cluster uses these.
 	Admin             string

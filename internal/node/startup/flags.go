@@ -18,11 +18,8 @@ import (
 	"trivet/node/config"
 )
 
-const (
-	// ConfigFlag names the flag of a TOML file with further flags.
-	ConfigFlag     = "config"
-	variablePrefix = "TRIVET_"
-)
+// ConfigFlag names the flag of a TOML file with further flags.
+const ConfigFlag = "config"
 
 // commandLineOnly lists the flags that take effect before Fill runs.
 var commandLineOnly = []string{"data", "json", "help"}
@@ -53,7 +50,7 @@ func FillSettings(flags *pflag.FlagSet) error {
 	if err := fillFromVariables(settings); err != nil {
 		return err
 	}
-	return fillFromConfig(settings, os.Getenv(variablePrefix+strings.ToUpper(ConfigFlag)), false)
+	return fillFromConfig(settings, os.Getenv(config.VariablePrefix+strings.ToUpper(ConfigFlag)), false)
 }
 
 func fillFromVariables(flags *pflag.FlagSet) error {
@@ -67,6 +64,7 @@ func fillFromVariables(flags *pflag.FlagSet) error {
 		if err := flags.Set(flag.Name, value); err != nil {
 			return config.Usagef("%s: %w", name, err)
 		}
+		config.NoteVariable(flag)
 	}
 	return nil
 }
@@ -84,7 +82,7 @@ func fillFromConfig(flags *pflag.FlagSet, path string, strict bool) error {
 
 // flagOfVariable returns the flag that a variable sets, or nil.
 func flagOfVariable(flags *pflag.FlagSet, variable string) *pflag.Flag {
-	name, ours := strings.CutPrefix(variable, variablePrefix)
+	name, ours := strings.CutPrefix(variable, config.VariablePrefix)
 	name = strings.ReplaceAll(strings.ToLower(name), "_", "-")
 	if !ours || slices.Contains(commandLineOnly, name) {
 		return nil
@@ -131,7 +129,7 @@ var otherVariables = lazyregexp.New(`^TRIVET_(DATA|REQUIRE_VOLUME|FAILPOINT|CLOC
 func UnknownVariables(flags *pflag.FlagSet, environment []string) (names []string) {
 	for _, entry := range environment {
 		name, _, _ := strings.Cut(entry, "=")
-		if strings.HasPrefix(name, variablePrefix) && flagOfVariable(flags, name) == nil && !otherVariables.MatchString(name) {
+		if strings.HasPrefix(name, config.VariablePrefix) && flagOfVariable(flags, name) == nil && !otherVariables.MatchString(name) {
 			names = append(names, name)
 		}
 	}
