@@ -42,6 +42,9 @@ func (r *Repository) archiveOf(ctx context.Context, x *index) *Archive {
 	return &Archive{r: r, ctx: ctx, index: x, blobs: lruCache{limit: cachedBlobs}, pieces: lruCache{limit: cachedPieces}}
 }
 
+// Notes returns the notes that were passed to [Writer.Finish].
+func (a *Archive) Notes() []byte { return a.index.Notes }
+
 // ArchivePart is one part of an [Archive].
 type ArchivePart struct {
 	archive *Archive

@@ -89,9 +89,9 @@ func (o *backupOptions) flags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&o.recipients, "recipient", nil,
 		"public key (age1…) to encrypt the backup to, see 'trivet backup key'; "+
-			"may be repeated; without it, the backup is not encrypted")
+			"may be repeated")
 	flags.BoolVar(&o.plain, "plain", false,
-		"do not encrypt, although the node or earlier backups there are encrypted")
+		"do not encrypt, although DEST is a new bucket, or the node or earlier backups are encrypted")
 	flags.Var(&o.rate, "rate", "maximum bytes written per second; 0: unlimited")
 }
 

@@ -36,7 +36,7 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 	cmd.Flags().IntVar(&in.VerifyDays, "verify-days", backups.DefaultVerifyDays,
 		"read everything back within this many days, an equal share each day")
 	cmd.Flags().BoolVar(&in.NewDisk, "new-disk", false, "accept a new, empty disk at the scheduled directory")
-	off := cmd.Flags().Bool("off", false, "turn scheduled backups off")
+	off := cmd.Flags().Bool("off", false, "turn scheduled backups off; the next schedule keeps their values")
 	cli.ExplainInitialDefaults(cmd)
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -102,13 +102,19 @@ func (c backupCommands) fillPlan(
 		return err
 	}
 
+	former := before.Schedule
+	if former.Where == "" {
+		if where == "" {
+			return cli.UsageOf(cmd, errors.New("there is no schedule to change: give a DEST"))
+		}
+		former = before.Paused.Schedule
+	}
+
 	keep := p.Keep // only for the check of the usage: the node keeps what is omitted
-	if before.Schedule.Where != "" {
-		cli.Inherit(cmd, "days", &keep.Days, before.Schedule.Keep.Days)
-		cli.Inherit(cmd, "weeks", &keep.Weeks, before.Schedule.Keep.Weeks)
-		cli.Inherit(cmd, "months", &keep.Months, before.Schedule.Keep.Months)
-	} else if where == "" {
-		return cli.UsageOf(cmd, errors.New("there is no schedule to change: give a DEST"))
+	if former.Where != "" {
+		cli.Inherit(cmd, "days", &keep.Days, former.Keep.Days)
+		cli.Inherit(cmd, "weeks", &keep.Weeks, former.Keep.Weeks)
+		cli.Inherit(cmd, "months", &keep.Months, former.Keep.Months)
 	}
 
 	if err := checkKeep(cmd, keep); err != nil {

@@ -76,23 +76,29 @@ func scheduleText(w io.Writer, s backups.Status) {
 	if s.Schedule.Where == "" {
 		fmt.Fprintln(w, "schedule\tnone; see 'trivet backup schedule --help'")
 		if former := s.Paused.Schedule; former.Where != "" {
-			fmt.Fprintf(w, "to resume\t%s\n", former.Command())
+			scheduleValuesText(w, "turned off", former)
 		}
 		return
 	}
 
-	keep := s.Schedule.Keep
-	fmt.Fprintf(w, "schedule\tevery %v to %s\n", time.Duration(s.Schedule.Every), s.Schedule.Where)
-	fmt.Fprintf(w, "kept\tall for two days, then the last of %d days, %d weeks and %d months\n",
-		keep.Days, keep.Weeks, keep.Months)
-
+	scheduleValuesText(w, "schedule", s.Schedule)
 	if s.Versioning.Unbounded() {
 		fmt.Fprintf(w, "versions\t%s\n", unboundedVersions)
 	}
-	if len(s.Schedule.Recipients) > 0 {
-		fmt.Fprintf(w, "read by\t%s\n", strings.Join(s.Schedule.Recipients, ", "))
-	}
 	fmt.Fprintf(w, "next\t%s\n", localSecond(s.Next))
+}
+
+func scheduleValuesText(w io.Writer, label string, s backups.Schedule) {
+	fmt.Fprintf(w, "%s\tevery %v to %s", label, time.Duration(s.Every), s.Where)
+	if s.Continuous {
+		fmt.Fprint(w, ", and continuously")
+	}
+
+	fmt.Fprintf(w, "\nkept\tall for two days, then the last of %d days, %d weeks and %d months\n",
+		s.Keep.Days, s.Keep.Weeks, s.Keep.Months)
+	if len(s.Recipients) > 0 {
+		fmt.Fprintf(w, "read by\t%s\n", strings.Join(s.Recipients, ", "))
+	}
 }
 
 const unboundedVersions = "the bucket is versioned, so deleting frees nothing; " +

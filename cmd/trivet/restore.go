@@ -80,6 +80,8 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 	trial := flags.Bool("test", false, "make a test restore: a server that contacts nobody and lets nothing expire until 'trivet activate'")
 	var part backups.Part
 	partFlags(cmd, &part)
+	flags.BoolVar(&part.Plain, "plain", false, "restore onto a disk that is not encrypted, although the backed-up node's was")
+	keepClosed := flags.Bool("keep-closed", true, "with --site: refuse a deployment that admits more visitors; =false opens")
 	settingFlags(cmd, config.Default())
 	cmd.Long += "\nThe settings of the backed-up node override the defaults, and flags override those."
 
@@ -111,6 +113,7 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 			part.Dir = c.Dir
 			part.Repository = repository
 			part.At = *at
+			part.Opens = !*keepClosed
 			part.Progress = restoreBar{cli.NewProgressBar(c.Err, *quiet || c.JSON)}
 
 			if err = c.restorePart(cmd.Context(), &part); err == nil {
@@ -303,9 +306,8 @@ func (c backupCommands) restoredSettings(notes []byte, flags *pflag.FlagSet) (co
 	s.Node = config.NewNodeID()
 	s.ClusterAddress = ""
 	s.EncryptionKeyFile, s.EncryptionKeyCommand = "", "" // a backup must not choose a command to run
-	if metadata.Encrypted && !crypt.On() {
-		fmt.Fprintf(c.Err, "warning: the backed-up node was encrypted; without --%s, this one is not\n",
-			encryption.KeyFileSetting)
+	if plain, _ := flags.GetBool("plain"); metadata.Encrypted && !crypt.On() && !plain {
+		return s, backups.ErrPlainNode
 	}
 
 	if err := s.Override(flags); err != nil {

@@ -258,18 +258,3 @@ func openWithClock(
 	}
 	return backup.NewRepository(store, keys, now)
 }
-
-// RefusePlain fails if the last backup in repository is encrypted. It prevents a forgotten
-// --recipient from producing an unencrypted backup.
-func RefusePlain(ctx context.Context, repository *backup.Repository) error {
-	all, _, err := repository.List(ctx) // a damaged backup must not prevent the next one
-	if err != nil || len(all) == 0 {
-		return err
-	}
-	last := all[len(all)-1]
-	if len(last.Recipients) == 0 {
-		return nil
-	}
-	return config.Usagef("the backups there are encrypted: give --recipient %s, or --plain",
-		strings.Join(last.Recipients, " --recipient "))
-}

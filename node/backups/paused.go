@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"regexp"
 	"strings"
 
@@ -21,27 +20,15 @@ type Paused struct {
 	Drills   DrillSchedule `json:"drills,omitzero"`
 }
 
-// Command returns the command that sets all values of the schedule.
-func (s Schedule) Command() string {
-	line := fmt.Sprintf("trivet backup schedule %s --every %v --days %d --weeks %d --months %d",
-		shellWord(s.Where), s.Every.String(), s.Keep.Days, s.Keep.Weeks, s.Keep.Months)
+// formerSchedule returns the schedule whose values a new one keeps: the stored one, or else the paused one.
+func (s *Scheduler) formerSchedule(ctx context.Context, stored Schedule) (Schedule, error) {
+	if stored.Where != "" {
+		return stored, nil
+	}
 
-	if s.Continuous {
-		line += " --continuous"
-	}
-	for _, recipient := range s.Recipients {
-		line += " --recipient " + shellWord(recipient)
-	}
-	if s.Plain {
-		line += " --plain"
-	}
-	if s.Rate > 0 {
-		line += fmt.Sprint(" --rate ", s.Rate)
-	}
-	if days := cmp.Or(s.VerifyDays, DefaultVerifyDays); days != DefaultVerifyDays {
-		line += fmt.Sprint(" --verify-days ", days)
-	}
-	return line
+	var paused Paused
+	err := s.LoadSetting(ctx, settingPaused, &paused)
+	return paused.Schedule, err
 }
 
 // Command returns the command that sets all values of the drills.
@@ -112,13 +99,9 @@ func (s *Scheduler) Unschedule(ctx context.Context) error {
 	return errors.Join(err, s.SaveSetting(ctx, settingUnscheduled, cmp.Or(status.Schedule.Where, status.unscheduled)))
 }
 
-// resumption returns the command that resumes the schedule that a restore has paused. The restore of an
-// earlier release has kept only the destination.
+// resumption returns the command that resumes the schedule that a restore has paused.
 func (s Status) resumption() string {
-	if s.Paused.Schedule.Where == "" {
-		return "trivet backup schedule " + shellWord(s.unscheduled)
-	}
-	return s.Paused.Schedule.Command()
+	return "trivet backup schedule " + shellWord(cmp.Or(s.Paused.Schedule.Where, s.unscheduled))
 }
 
 // waiting lists the schedules that a restore has paused.

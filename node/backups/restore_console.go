@@ -83,7 +83,7 @@ func (c console) CopyAsOf(ctx context.Context, account int64, name string, at ti
 	if !a.Admin && copies >= maxOwnCopies {
 		return refuseCopy("copies", copies)
 	}
-	part := &Part{Dir: c.Dir, Database: name, To: d.Owner, requester: a,
+	part := &Part{Dir: c.Dir, Database: name, To: d.Owner, requester: a, Plain: true, // its own data
 		As: fmt.Sprintf("%.47s_%s", name, at.Format("20060102_150405"))}
 	if !a.Admin {
 		part.To = a.Address

@@ -66,7 +66,8 @@ func (p jobProgress) End()                     { p.reach(0, 0) }
 
 // restorePart validates a request before the job starts, so that the caller sees the error.
 func (s *Scheduler) restorePart(ctx context.Context, in restoreRequest) (part Part, err error) {
-	part = Part{Account: in.Address, Into: in.Into, Database: in.Name, Site: in.Site, To: in.To,
+	part = Part{Plain: true, // the scheduled destination has this cluster's own data
+		Account: in.Address, Into: in.Into, Database: in.Name, Site: in.Site, To: in.To,
 		Missing: in.Missing, Folder: in.Folder, Calendar: in.Calendar, AddressBook: in.AddressBook, revives: true}
 	if in.Name != "" {
 		part.Into, part.As = "", cmp.Or(in.Into, in.Name)

@@ -31,6 +31,10 @@ type Part struct {
 	Missing bool
 	// Folder, Calendar and AddressBook limit the restore of Account.
 	Folder, Calendar, AddressBook string
+	// Plain accepts a node that is not encrypted, although the backed-up one was.
+	Plain bool
+	// Opens lets the deployments of Site admit more visitors than the present ones.
+	Opens bool
 
 	Dir        datadir.Dir // data directory of the running node
 	Repository *backup.Repository
@@ -106,6 +110,10 @@ func (p *Part) withState(ctx context.Context, take func(context.Context, *excerp
 	if err != nil {
 		return err
 	}
+	if err := p.refusePlain(archive.Notes()); err != nil {
+		return err
+	}
+
 	folder := datadir.Dir(filepath.Join(string(p.Dir), "local", "restore"))
 	if p.requester.ID != 0 { // leave the operator's lock and downloads alone
 		folder += "-console"

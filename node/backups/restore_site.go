@@ -208,7 +208,9 @@ func (r *siteRestore) deployment(ctx context.Context, env *storage.SiteEnvironme
 	writer.Go(func() { w.CloseWithError(writeDeployment(ctx, w, r.from.store, in)) })
 	defer writer.Wait()
 	defer body.Close()
-	if err := control.NewClient(r.Dir).Upload(ctx, restore.PathDeployment, body, &result); err != nil {
+
+	route := fmt.Sprint(restore.PathDeployment, "?keep_closed=", !r.Opens)
+	if err := control.NewClient(r.Dir).Upload(ctx, route, body, &result); err != nil {
 		return err
 	}
 	r.note("%s serves deployment %d at %s", env.Name, result.Deployment, result.URL)

@@ -8,7 +8,9 @@ import (
 
 	"trivet/backup"
 	"trivet/internal/base/claim"
+	"trivet/internal/base/partial"
 	"trivet/internal/base/work"
+	"trivet/node/control"
 )
 
 // pruneEvery is how often the same retention is applied again while backups fail.
@@ -105,4 +107,14 @@ func (s *Scheduler) countExpiring(ctx context.Context, plan Schedule, repository
 		return nil, err
 	}
 	return &count, nil
+}
+
+// refuseUnaskedExpiry fails if backups would expire under a retention that the request does not give. That happens
+// at a destination whose own retention is no longer known.
+func refuseUnaskedExpiry(ctx context.Context, plan Schedule, expiring *int) error {
+	if expiring == nil || !partial.Omits(ctx, "days") || !partial.Omits(ctx, "weeks") || !partial.Omits(ctx, "months") {
+		return nil
+	}
+	return control.Invalid("schedule backups", "keeping %d days, %d weeks and %d months would remove %d of the backups in %s; "+
+		"choose the retention with --days, --weeks or --months", plan.Keep.Days, plan.Keep.Weeks, plan.Keep.Months, *expiring, plan.Where)
 }

@@ -160,7 +160,7 @@ type (
 	// Plan is a request to set the schedule.
 	Plan struct {
 		Schedule
-		Plain   bool `json:"plain,omitempty"`    // allow unencrypted backups of an encrypted node, or after encrypted ones
+		Plain   bool `json:"plain,omitempty"`    // allow unencrypted backups of an encrypted node, after encrypted ones, or in a bucket
 		NewDisk bool `json:"new_disk,omitempty"` // accept the scheduled directory although it lacks its marker
 	}
 	// listedBackups lists the backups at the scheduled destination, newest first.
@@ -170,14 +170,11 @@ type (
 	}
 )
 
-var errPlainBackup = config.Usagef("this node is encrypted, and the backup would not be: " +
-	"give --recipient with a key from 'trivet backup key', or --plain")
-
 // reveals reports whether this node is encrypted, and would write plain backups without being told to.
 func (s Schedule) reveals() bool { return crypt.On() && len(s.Recipients) == 0 && !s.Plain }
 
 // check validates the plan and opens its destination, so that the operator sees errors at once.
-func (p *Plan) check(ctx context.Context) (*backup.Repository, error) {
+func (p *Plan) check(ctx context.Context, former Schedule) (*backup.Repository, error) {
 	switch {
 	case min(p.Keep.Days, p.Keep.Weeks, p.Keep.Months) < 0 || p.Keep == (backup.Keep{}):
 		return nil, errors.New("specify how many daily, weekly or monthly backups to keep")
@@ -207,7 +204,7 @@ func (p *Plan) check(ctx context.Context) (*backup.Repository, error) {
 	}
 	p.Where = repository.String()
 	if len(p.Recipients) == 0 && !p.Plain {
-		return repository, RefusePlain(ctx, repository)
+		return repository, refusePlainSchedule(ctx, former, repository)
 	}
 	_, _, err = repository.List(ctx)
 	return repository, err
@@ -258,8 +255,16 @@ func (s *Scheduler) scheduleBackups(ctx context.Context, request Plan) (tried Tr
 		return stored, err
 	}
 	prepare := func(before Schedule) (_ Schedule, err error) {
-		in, replaced = request.keeping(ctx, before), before
-		tried, err = s.tryPlan(ctx, &in, before)
+		former, err := s.formerSchedule(ctx, before)
+		if err != nil {
+			return before, err
+		}
+
+		in, replaced = request.keeping(ctx, former), before
+		if before.Where == "" && request.Where == "" {
+			in.Where = "" // a change of one value must not switch the schedule on again
+		}
+		tried, err = s.tryPlan(ctx, &in, former)
 		return in.Schedule, err
 	}
 	store := func(ctx context.Context, schedule Schedule) error {
@@ -279,7 +284,7 @@ func (s *Scheduler) scheduleBackups(ctx context.Context, request Plan) (tried Tr
 	return tried, s.beginNewDisk(ctx, in.Where)
 }
 
-// keeping returns the plan with the values of the stored schedule that its request omits.
+// keeping returns the plan with the values of the former schedule that its request omits.
 func (p Plan) keeping(ctx context.Context, before Schedule) Plan {
 	if before.Where == "" || !partial.Omits(ctx, "off") {
 		return p
@@ -327,17 +332,12 @@ func (s *Scheduler) prepare(ctx context.Context, in *Plan, before Schedule) (Tri
 		return Trial{}, err
 	}
 
-	var paused Paused
-	if err := s.LoadSetting(ctx, settingPaused, &paused); err != nil {
-		return Trial{}, err
-	}
-
-	in.VerifyDays = cmp.Or(in.VerifyDays, before.VerifyDays, paused.Schedule.VerifyDays) // the form lacks it
+	in.VerifyDays = cmp.Or(in.VerifyDays, before.VerifyDays) // the form lacks it
 	if in.Access == (backup.Access{}) && in.Where == before.Where {
 		in.Access = before.Access // credentials are never displayed, so the caller cannot resend them
 	}
 
-	repository, err := in.check(ctx)
+	repository, err := in.check(ctx, before)
 	if err != nil {
 		return Trial{}, &storage.Error{Op: "schedule backups", Kind: storage.KindInvalid, Err: err}
 	}
@@ -362,8 +362,10 @@ func (s *Scheduler) prepare(ctx context.Context, in *Plan, before Schedule) (Tri
 		return tried, err
 	}
 
-	tried.Expiring, err = s.countExpiring(ctx, in.Schedule, repository)
-	return tried, err
+	if tried.Expiring, err = s.countExpiring(ctx, in.Schedule, repository); err != nil {
+		return tried, err
+	}
+	return tried, refuseUnaskedExpiry(ctx, in.Schedule, tried.Expiring)
 }
 
 // scheduledDestination returns the schedule and opens its destination.

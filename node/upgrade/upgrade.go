@@ -98,7 +98,7 @@ func (u Upgrade) Run(ctx context.Context) (r Result, err error) {
 
 // try tests the release on copies. It returns the ID of the backup that they were made from.
 func (u *Upgrade) try(ctx context.Context, r *Result) (id string, err error) {
-	if encryption.InEffect(string(u.Dir)) {
+	if encryption.InEffect(string(u.Dir)) || u.Backup != "" { // a given backup may be that of an encrypted node
 		u.trialKey = encryption.NewMasterKey()
 	}
 
@@ -143,16 +143,13 @@ Once all nodes are upgraded, only the state of before is left: what came since i
 If an interrupted run had upgraded this node already, follow the file of that run instead: the
 earlier release cannot open a copy made afterwards. With tiered storage, the copy refers to objects
 that may be deleted after a day; later, restore a backup instead.
-  1. Save the output of 'trivet backup schedule --json'. Stop all nodes, and install the earlier
-     release on them.
-  2. Here (with --identity FILE if the backup is encrypted):
+  1. Stop all nodes, and install the earlier release on them.
+  2. Here (with --identity FILE if the backup is encrypted, and --encryption-key-file FILE if the node is):
        trivet restore '%[3]s' --at %[4]s --data '%[2]s.back'
   3. Put that directory in the place of %[2]s, with the same owner, and start Trivet.
      In a container, mount a new volume at %[2]s.back for step 2, and then run Trivet on that volume.
   4. Join the other nodes with empty data directories: 'trivet cluster invite'.
-  5. Schedule the backups, and then the restore tests, with the values of step 1. Run no 'backup schedule'
-     without them: it sets the defaults, which can delete older backups.
-  6. Resume the rest that 'trivet waiting' lists.
+  5. Resume the backups, and the rest, with the commands that 'trivet waiting' lists.
 `
 
 func (u *Upgrade) say(format string, args ...any) { fmt.Fprintf(u.Progress, format+"\n", args...) }

@@ -190,14 +190,14 @@ func TestScheduledDrill(t *testing.T) {
 
 func TestVersionedBucketIsNoticed(t *testing.T) {
 	n, s3 := newBackupNode(t), s3test.StartVersioned(t)
-	n.RunAgainst(s3, "backup schedule s3://shelf/mail")
+	n.RunAgainst(s3, "backup schedule s3://shelf/mail --plain")
 	awaitFinding(n, "ok")
 	n.Has(doctor(n), "is versioned", "lifecycle rule")
 	n.Run("account erase ann@" + domain)
 	n.Later(11 * time.Minute)
 	n.Until("erasure list", `"stage":"nodes"`)
 	n.Run("erasure scrub")
-	n.RunAgainst(s3, "backup s3://shelf/mail")
+	n.RunAgainst(s3, "backup s3://shelf/mail --plain")
 	n.RunAgainst(s3, "backup prune s3://shelf/mail --days 1")
 	n.Has(string(n.Plain("erasure", "list")), "in old versions of deleted backups", "s3://shelf/mail is versioned")
 }

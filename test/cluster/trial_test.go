@@ -100,7 +100,7 @@ func useEveryFeature(t *testing.T, n harness.Office, s3 *s3test.Server) outside 
 		"--server", at["dns"], "--name-server", at["dns"])
 	n.RunAgainst(s3, "storage tier s3://shelf/old --after 0s")
 	n.Wait("tiering", func() bool { return !strings.Contains(n.Run("storage tier"), `"messages":0,`) })
-	n.RunAgainst(s3, "backup schedule s3://shelf/backups --continuous")
+	n.RunAgainst(s3, "backup schedule s3://shelf/backups --continuous --plain")
 	n.ShippedSecond()
 	return at
 }
