@@ -40,6 +40,7 @@ type Deployment struct {
 	// Notes tell the deployer about files that have no effect.
 	Notes []string
 
+	root      string   // the folder of Stored that is served: "" or public/
 	withheld  []string // sorted paths that are not served because they may be server code
 	redirects rules.Redirects
 	headers   rules.Headers
@@ -157,6 +158,8 @@ func (d *Deployment) publish(root string, read ReadFile) error {
 	if d.App != "" || d.Manifest != nil { // any other file may be one of its sources
 		root = publicFolder
 	}
+	d.root = root
+
 	withheld, err := d.findServerCode(root, read)
 	public, php := map[string]storage.SiteFile{}, 0
 	for stored, file := range d.Stored {

@@ -31,13 +31,21 @@ func (v *Visit) admitBelow(r *http.Request, pool *proxy.Pool, name string) error
 func (v *Visit) serveBesideScripts(w http.ResponseWriter, r *http.Request, pool *proxy.Pool) (bool, error) {
 	root := pool.Rule.Root
 	_, name := pool.Split(r.URL.Path)
+	script, _ := fastcgi.Locate(root, name)
+	if err := v.obeyHtaccess(r, pool, cmp.Or(script, name)); err != nil {
+		return false, err
+	}
+
 	if fastcgi.ServeAsset(w, r, root, name) {
 		return true, nil
 	}
-	if script, _ := fastcgi.Locate(root, name); script != "" {
+	if script != "" {
 		return false, v.admitBelow(r, pool, script)
 	}
 	if err := v.admitToIndex(r, pool); err != nil {
+		return false, err
+	}
+	if err := v.obeyHtaccess(r, pool, "/index.php"); err != nil {
 		return false, err
 	}
 
@@ -91,6 +99,10 @@ func (v *Visit) serveFolder(w http.ResponseWriter, r *http.Request, pool *proxy.
 	if err := v.admitBelow(r, pool, cleanPath(name)); err != nil {
 		return err
 	}
+	if err := v.obeyHtaccess(r, pool, name); err != nil {
+		return err
+	}
+
 	file, info, err := docroot.Open(root, name)
 	if err != nil {
 		return &refusal{http.StatusNotFound, "not found", docroot.Withheld(root, name)}
@@ -122,34 +134,4 @@ func (s *Server) Roots(ctx context.Context) (roots []string) {
 	}
 	slices.Sort(roots)
 	return slices.Compact(roots)
-}
-
-// UnguardedFolders returns the folders of a root that an .htaccess file closes to all, but no rule does.
-func (s *Server) UnguardedFolders(ctx context.Context, root string) (folders []string) {
-	closed := docroot.ClosedFolders(root)
-	for _, e := range s.table(ctx).hosts {
-		current, err := e.load(ctx, 0)
-		if err != nil {
-			continue
-		}
-		for _, folder := range closed {
-			if current.publishes(root, folder) {
-				folders = append(folders, folder)
-			}
-		}
-	}
-	slices.Sort(folders)
-	return slices.Compact(folders)
-}
-
-// publishes reports whether a folder of a root is served, and no rule singles it out. A login for the whole site
-// does not, since it would show a wiki's closed pages to all who have an account.
-func (r *release) publishes(root, folder string) bool {
-	return slices.ContainsFunc(r.rules, func(rule *rules.Rule) bool {
-		name := strings.TrimSuffix(rule.Strip, "/") + folder + "/any-file"
-		return rule.Root == root && routerOf(r.rules, name) == rule &&
-			!slices.ContainsFunc(r.rules, func(guard *rules.Rule) bool {
-				return restricts(guard, name) && (guard.Deny || !guard.Routes("/"))
-			})
-	})
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -65,19 +64,6 @@ func TestLogSaysWhyIndexPHPAnswers(t *testing.T) {
 		if got := whyNotServed(root, name); (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
-	}
-}
-
-func TestFoldersClosedOnlyByHtaccessAreNamed(t *testing.T) {
-	f := newFixture(t, nil)
-	root := files{"data/.htaccess": "<IfModule mod_authz_core.c>\n  Require all denied\n</IfModule>",
-		"lib/old/.htaccess": "order allow,deny\r\nDeny from all\r\n", "conf/.htaccess": "Require all denied",
-		"plugin/.htaccess": "<FilesMatch \"\\.php$\">\nRequire all denied\n</FilesMatch>", "open/.htaccess": "# Deny from all",
-	}.onDisk(t)
-	f.setRules(fmt.Sprintf(`rule = [{allow = ["accounts"]}, {path = "/conf/*", deny = true}, {root = %q}]`, root))
-
-	if got, want := f.server.UnguardedFolders(t.Context(), root), []string{"/data", "/lib/old"}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
 	}
 }
 

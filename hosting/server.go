@@ -9,6 +9,7 @@ import (
 
 	"trivet/auth"
 	"trivet/hosting/form"
+	"trivet/hosting/htaccess"
 	"trivet/hosting/priority"
 	"trivet/hosting/proxy"
 	"trivet/hosting/rules"
@@ -68,6 +69,7 @@ type Server struct {
 	trusted, untrusted *proxy.Transports
 	checker            clients.Checker
 	forms              budget
+	htaccess           htaccess.Cache
 
 	rebuilding sync.Mutex
 	current    atomic.Pointer[table]

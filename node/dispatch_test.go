@@ -330,7 +330,7 @@ func TestDeploymentBesideAChangeOfRulesWarns(t *testing.T) {
 		_ = archive.AddFS(fstest.MapFS{"index.html": {Data: []byte("secret")}, "site.toml": {Data: []byte(rules)}})
 		archive.Close()
 
-		result, err := n.sites.Deploy(ctx, fmt.Sprint("s", p.number), storage.Production, &files)
+		result, err := n.sites.Deploy(ctx, fmt.Sprint("s", p.number), storage.Production, true, &files)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -29,9 +29,9 @@ func (n *Node) mountSites() error {
 }
 
 func (p sitePages) Deploy(
-	ctx context.Context, by storage.Account, site, environment string, zip io.Reader,
+	ctx context.Context, by storage.Account, site, environment string, keepClosed bool, zip io.Reader,
 ) (json.RawMessage, error) {
-	result, err := p.node.sites.Deploy(journal.WithActor(ctx, by.Address), site, environment, zip)
+	result, err := p.node.sites.Deploy(journal.WithActor(ctx, by.Address), site, environment, keepClosed, zip)
 	if err != nil {
 		return nil, err
 	}

@@ -7,15 +7,27 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"path"
 	"slices"
+
+	"trivet/hosting/htaccess"
 )
 
 // rootMark is a hidden entry that marks the archive as having no wrapping folder.
 const rootMark = ".root"
 
-// Pack writes the files of a folder as an uncompressed ZIP, without hidden ones.
+// Omitted reports whether a file or folder is left out of an upload. An .htaccess is hidden too, but the server must
+// see what it closes.
+func Omitted(name string, folder bool) bool {
+	if dir, base := path.Split(name); base == htaccess.Name && !folder {
+		return Hidden(dir)
+	}
+	return Hidden(name)
+}
+
+// Pack writes the files of a folder as an uncompressed ZIP, without the omitted ones.
 func Pack(w io.Writer, folder fs.FS) error {
-	names, err := List(folder, func(name string, _ bool) bool { return Hidden(name) })
+	names, err := List(folder, Omitted)
 	if err != nil {
 		return err
 	}

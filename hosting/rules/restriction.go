@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -29,6 +30,11 @@ func containsAll(list, entries []string) bool {
 
 // Restricts reports whether the rule keeps its paths from the public.
 func (r *Rule) Restricts() bool { return r.Deny || r.Allow != nil || r.Networks != nil }
+
+// HasOnlyPath reports whether the rule sets nothing but its path. That makes public what an .htaccess closes.
+func (r *Rule) HasOnlyPath() bool {
+	return r.Path != "" && reflect.DeepEqual(*r, Rule{Path: r.Path, pattern: r.pattern, allowed: r.allowed, denied: r.denied})
+}
 
 // RelaxedIn returns the keys of the rule's restrictions that no rule of c keeps for all its paths.
 func (r *Rule) RelaxedIn(c *Config) (keys []string) {

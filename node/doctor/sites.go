@@ -133,7 +133,7 @@ func adviceFor(err error, otherwise string) web.Phrase {
 }
 
 // outsideBackups lists the site directories that backups do not include. It warns if this node cannot
-// read one, or serves a folder of it that was meant to be closed.
+// read one.
 func (d *checkup) outsideBackups(ctx context.Context) []health.Finding {
 	all := []health.Finding{
 		{Check: ofSites("backups"), Status: health.OK, Found: ofSites("backed-up")},
@@ -144,9 +144,6 @@ func (d *checkup) outsideBackups(ctx context.Context) []health.Finding {
 		_, err := os.Stat(root)
 		if err = cmp.Or(permit.Check(root, permit.Search), err); err != nil {
 			f.Status, f.Found, f.Advice = health.Warn, web.Verbatim(err.Error()), adviceFor(err, "copy-root")
-		} else if folders := d.node.Sites.UnguardedFolders(ctx, root); folders != nil {
-			f.Status, f.Found = health.Warn, ofSites("htaccess", strings.Join(folders, ", "))
-			f.Advice = ofSites("htaccess-advice")
 		}
 		all = append(all, f)
 	}

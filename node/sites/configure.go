@@ -32,8 +32,8 @@ func (s *Service) configure(ctx context.Context, in Setup) (*description, error)
 		return nil, err
 	}
 
-	ctx, log := opening.Collect(opening.KeepClosed(ctx, in.KeepClosed))
-	warnings, err := s.storeChange(ctx, site, storage.SiteChange{Site: site.ID,
+	ctx, log := opening.Collect(ctx)
+	warnings, err := s.storeChange(ctx, site, keepsClosed(in.KeepClosed), storage.SiteChange{Site: site.ID,
 		Rules: in.Rules, Environment: in.Environment, Hosts: in.Hosts, Public: in.Public})
 	if err == nil && in.Environment == storage.Production && len(in.Hosts) > 0 {
 		warnings = append(warnings, outdatedHosts(site, in.Hosts[0])...)
@@ -77,7 +77,7 @@ func mergeShortRules(ctx context.Context, site *storage.Site, text string) (stri
 
 // storeChange changes a site's settings. It logs and returns the ways in which that widens access.
 func (s *Service) storeChange(
-	ctx context.Context, site *storage.Site, change storage.SiteChange,
+	ctx context.Context, site *storage.Site, keepClosed bool, change storage.SiteChange,
 ) (warnings []string, _ error) {
 	wider := map[string][]string{}
 	var opens []opening.Item
@@ -85,7 +85,7 @@ func (s *Service) storeChange(
 	err := s.Dispatcher.Edit(ctx, func(ctx context.Context) (err error) {
 		change := change
 		opens = s.opensOf(ctx, site, change)
-		if keep, err = s.decideChange(ctx, site, &change, opens); err != nil {
+		if keep, err = s.decideChange(ctx, site, &change, keepClosed, opens); err != nil {
 			return err
 		}
 

@@ -10,7 +10,6 @@ import (
 
 	"trivet/hosting"
 	"trivet/internal/app/workers"
-	"trivet/internal/base/opening"
 	"trivet/internal/mail/notice"
 	"trivet/node/control"
 	"trivet/node/journal"
@@ -19,7 +18,7 @@ import (
 
 const (
 	// PathDeploy is the control socket's route for ZIP uploads, with ?site=NAME&to=ENVIRONMENT, and optionally
-	// &keep_closed=true.
+	// &keep_closed=false.
 	PathDeploy = "/site/deploy"
 	// maxUploads limits the uploaded ZIP files on a node's disk at a time.
 	maxUploads = 4
@@ -28,14 +27,15 @@ const (
 // ServeDeploy answers [PathDeploy].
 func (s *Service) ServeDeploy(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
-	result, err := s.Deploy(opening.KeepClosed(r.Context(), query.Get("keep_closed") == "true"), query.Get("site"), query.Get("to"), r.Body)
+	result, err := s.Deploy(r.Context(), query.Get("site"), query.Get("to"), query.Get("keep_closed") != "false", r.Body)
 	_, _ = io.Copy(io.Discard, r.Body) // drain, so that the client sees the error instead of a broken pipe
 	control.Respond(w, control.WithLists(result), err)
 }
 
-// Deploy creates a deployment from a ZIP file and switches an environment to it.
+// Deploy creates a deployment from a ZIP file and switches an environment to it. With keepClosed, it refuses one
+// that admits more visitors.
 func (s *Service) Deploy(
-	ctx context.Context, name, environment string, zip io.Reader,
+	ctx context.Context, name, environment string, keepClosed bool, zip io.Reader,
 ) (_ *Result, err error) {
 	defer func() { s.parts.Journal.NoteChange(journal.Actor(ctx), "site.deploy", name, err) }()
 	ctx, done := notice.Owners{Store: s.Store, Notify: s.parts.Outbound.Notify, Log: s.Log}.Watch(s.Dispatcher.Begin(ctx))
@@ -72,7 +72,7 @@ func (s *Service) Deploy(
 	if err != nil {
 		return nil, err
 	}
-	return s.switchTo(ctx, site, environment, number, false)
+	return s.switchTo(ctx, Switch{Site: site, opens: !keepClosed}, environment, number)
 }
 
 // uploader identifies who is limited to one upload at a time, so that nobody holds all slots: an
@@ -92,7 +92,7 @@ func (s *Service) ownSlot(ctx context.Context) (chan struct{}, error) {
 
 // store validates, builds and stores an upload, and returns its deployment number.
 func (s *Service) store(ctx context.Context, site *storage.Site, environment string, source *upload) (int, error) {
-	d, err := s.examine(ctx, source)
+	d, err := s.examine(ctx, site, source)
 	if err != nil {
 		return 0, err
 	}
@@ -126,9 +126,9 @@ func (s *Service) store(ctx context.Context, site *storage.Site, environment str
 	return draft.Commit(ctx, site.ID, journal.Actor(ctx), d.Trusted)
 }
 
-// examine rejects an upload with server code that would not run, or with rules that are invalid or
-// exceed the uploader's rights.
-func (s *Service) examine(ctx context.Context, source *upload) (*hosting.Deployment, error) {
+// examine rejects an upload with server code that would not run, with files that only an .htaccess closes, or with
+// rules that are invalid or exceed the uploader's rights.
+func (s *Service) examine(ctx context.Context, site *storage.Site, source *upload) (*hosting.Deployment, error) {
 	paths := map[string]storage.SiteFile{}
 	for _, path := range source.Paths {
 		paths[path] = storage.SiteFile{}
@@ -144,6 +144,9 @@ func (s *Service) examine(ctx context.Context, source *upload) (*hosting.Deploym
 	})
 	if err == nil {
 		err = d.Refusal
+	}
+	if err == nil {
+		err = d.CheckHtaccess(site, source)
 	}
 	if err != nil {
 		return nil, notDeployed(err)

@@ -17,6 +17,19 @@ import (
 	"trivet/storage"
 )
 
+// keepsClosed reads a request's keep_closed, which is true unless it is given.
+func keepsClosed(given *bool) bool { return given == nil || *given }
+
+// decide reports whether what a change would open stays closed. Its only error is the question of a page.
+func decide(ctx context.Context, keep bool, opens []opening.Item) (bool, error) {
+	if !keep || len(opens) == 0 {
+		return false, nil
+	}
+
+	_, err := opening.Decide(ctx, opens)
+	return err == nil, err
+}
+
 // openings returns those notes of the hosting server that say how an environment opens.
 func openings(site *storage.Site, environment string, notes []string) (all []opening.Item) {
 	var owners []string
@@ -48,8 +61,10 @@ func (s *Service) opensOf(ctx context.Context, site *storage.Site, change storag
 }
 
 // decideChange reports whether what a change opens stays closed. It then adds the dropped restrictions to the change.
-func (s *Service) decideChange(ctx context.Context, site *storage.Site, change *storage.SiteChange, opens []opening.Item) (bool, error) {
-	keep, err := opening.Decide(ctx, opens)
+func (s *Service) decideChange(
+	ctx context.Context, site *storage.Site, change *storage.SiteChange, keep bool, opens []opening.Item,
+) (bool, error) {
+	keep, err := decide(ctx, keep, opens)
 	if !keep && err == nil {
 		return false, nil
 	}
@@ -73,8 +88,8 @@ func (s *Service) decideChange(ctx context.Context, site *storage.Site, change *
 }
 
 func errWouldOpen(op string, items []opening.Item) error {
-	return control.Invalid(op, "nothing was changed, because this would open %s; restrict that first, or leave out --keep-closed",
-		opening.Describe(items))
+	return control.Invalid(op, "nothing was changed, because this would open %s; restrict that first, "+
+		"or open it with --keep-closed=false (in the API, keep_closed=false)", opening.Describe(items))
 }
 
 // withRestrictionsOf appends to new rules the restrictions of the old ones that they drop or relax. All matching
@@ -118,7 +133,7 @@ func withRestrictionsOf(old, text string) string {
 // decideSwitch fails if a switch must not open what its notes name. A deployment cannot be switched to in part.
 func decideSwitch(ctx context.Context, to Switch, notes []string) error {
 	opens := openings(to.Site, to.Environment.Name, notes)
-	keep, err := opening.Decide(ctx, opens)
+	keep, err := decide(ctx, !to.opens, opens)
 	if question, asks := errors.AsType[*opening.Question](err); asks { // an upload is not sent again
 		question.Inseparable, question.Path = true, "/sites/"+url.PathEscape(to.Site.Name)+"/overview"
 		question.Form = url.Values{"do": {"rollback"}, "on": {to.Environment.Name}, "to": {strconv.Itoa(to.Deployment.Number)}}

@@ -63,7 +63,8 @@ func (r restorer) serveDeployment(w http.ResponseWriter, request *http.Request) 
 	decoder := json.NewDecoder(request.Body)
 	err := decoder.Decode(&in)
 	if err == nil {
-		result, err = r.restoreDeployment(request.Context(), in, tar.NewReader(io.MultiReader(decoder.Buffered(), request.Body)))
+		opens := request.URL.Query().Get("keep_closed") == "false"
+		result, err = r.restoreDeployment(request.Context(), in, opens, tar.NewReader(io.MultiReader(decoder.Buffered(), request.Body)))
 	}
 	_, _ = io.Copy(io.Discard, request.Body) // the client sends all before it reads
 	r.sites.parts.Journal.NoteChange(journal.OperatorName, "site.restore", in.Site, err)
@@ -72,7 +73,7 @@ func (r restorer) serveDeployment(w http.ResponseWriter, request *http.Request) 
 
 // restoreDeployment switches an environment to a deployment from a backup. As in a rollback,
 // nothing is built and no migration runs.
-func (r restorer) restoreDeployment(ctx context.Context, in restore.Deployment, files *tar.Reader) (*Result, error) {
+func (r restorer) restoreDeployment(ctx context.Context, in restore.Deployment, opens bool, files *tar.Reader) (*Result, error) {
 	site, err := r.sites.Store.Sites.ByName(ctx, in.Site)
 	if err != nil {
 		return nil, err
@@ -88,7 +89,7 @@ func (r restorer) restoreDeployment(ctx context.Context, in restore.Deployment, 
 	if err != nil {
 		return nil, err
 	}
-	return r.sites.switchTo(r.sites.Dispatcher.Begin(ctx), site, in.Environment, number, true)
+	return r.sites.switchTo(r.sites.Dispatcher.Begin(ctx), Switch{Site: site, Rollback: true, opens: opens}, in.Environment, number)
 }
 
 // findDeployment returns the number of an equal deployment that the site still has, or 0.

@@ -43,6 +43,8 @@ type Switch struct {
 	Environment *storage.SiteEnvironment
 	Deployment  *hosting.Deployment
 	Rollback    bool
+
+	opens bool // the request lets it admit more visitors
 }
 
 var errNoRuntime = errors.New("this node cannot run applications")

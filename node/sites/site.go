@@ -21,8 +21,8 @@ type Setup struct {
 	Environment string   `json:"environment,omitempty"` // the environment that Hosts and Public apply to; empty: production
 	Hosts       []string `json:"hosts,omitempty"`
 	Public      *bool    `json:"public,omitempty"`
-	// KeepClosed adds to Rules the restrictions that they would drop.
-	KeepClosed bool `json:"keep_closed,omitempty"`
+	// KeepClosed adds to Rules the restrictions that they would drop, unless it is false.
+	KeepClosed *bool `json:"keep_closed,omitempty"`
 }
 
 func (s *Service) list(ctx context.Context, _ control.Nothing) ([]*storage.Site, error) {

@@ -36,7 +36,7 @@ type Promotion struct {
 	Name       string `json:"name"`
 	From       string `json:"from"`
 	To         string `json:"to"`
-	KeepClosed bool   `json:"keep_closed,omitempty" help:"refuse a deployment that admits more visitors"`
+	KeepClosed *bool  `json:"keep_closed,omitempty" default:"true" help:"refuse a deployment that admits more visitors; =false opens"`
 }
 
 func (s *Service) promote(ctx context.Context, in Promotion) (*Result, error) {
@@ -49,7 +49,7 @@ func (s *Service) promote(ctx context.Context, in Promotion) (*Result, error) {
 	if from == nil || len(from.Releases) == 0 {
 		return nil, control.Invalid("promote", "nothing was deployed to %s yet", in.From)
 	}
-	return s.switchTo(opening.KeepClosed(ctx, in.KeepClosed), site, in.To, from.Current().Deployment, false)
+	return s.switchTo(ctx, Switch{Site: site, opens: !keepsClosed(in.KeepClosed)}, in.To, from.Current().Deployment)
 }
 
 // Rollback is a request to switch an environment to another deployment. Deployment 0 means the most
@@ -58,7 +58,7 @@ type Rollback struct {
 	Name        string `json:"name"`
 	Environment string `json:"environment"`
 	Deployment  int    `json:"deployment"`
-	KeepClosed  bool   `json:"keep_closed,omitempty"`
+	KeepClosed  *bool  `json:"keep_closed,omitempty"`
 }
 
 func (s *Service) rollback(ctx context.Context, in Rollback) (*Result, error) {
@@ -77,17 +77,17 @@ func (s *Service) rollback(ctx context.Context, in Rollback) (*Result, error) {
 		return nil, control.Invalid("roll back "+in.Environment,
 			"the environment has no earlier deployment; see 'trivet site show'")
 	}
-	return s.switchTo(opening.KeepClosed(ctx, in.KeepClosed), site, in.Environment, in.Deployment, shownBefore)
+	return s.switchTo(ctx, Switch{Site: site, Rollback: shownBefore, opens: !keepsClosed(in.KeepClosed)}, in.Environment, in.Deployment)
 }
 
-func (s *Service) switchTo(
-	ctx context.Context, site *storage.Site, environment string, number int, rollback bool,
-) (*Result, error) {
-	site, err := s.WithEnvironment(ctx, site, environment)
+// switchTo completes a switch with its environment and deployment, and performs it.
+func (s *Service) switchTo(ctx context.Context, to Switch, environment string, number int) (*Result, error) {
+	site, err := s.WithEnvironment(ctx, to.Site, environment)
 	if err != nil {
 		return nil, err
 	}
-	to := Switch{Site: site, Environment: site.Environment(environment), Rollback: rollback}
+
+	to.Site, to.Environment = site, site.Environment(environment)
 	if to.Deployment, err = s.Server.Load(ctx, site, number); err != nil {
 		return nil, err
 	}
@@ -98,7 +98,7 @@ func (s *Service) switchTo(
 	if err != nil {
 		return nil, err
 	}
-	wider, err := s.Server.CheckAccess(ctx, site, environment, to.Deployment, rollback)
+	wider, err := s.Server.CheckAccess(ctx, site, environment, to.Deployment, to.Rollback)
 	if err != nil {
 		return nil, notDeployed(err)
 	}
@@ -147,6 +147,9 @@ func (s *Service) storeSwitch(ctx context.Context, to Switch, known []string) (w
 				return notDeployed(err)
 			}
 			wider = append(wider, err.Error())
+		}
+		if err := decideSwitch(ctx, to, wider); err != nil && !s.committed(ctx, to) {
+			return err
 		}
 		return s.Store.Sites.Switch(ctx, site.ID, environment, to.Deployment.Number, journal.Actor(ctx))
 	})

@@ -35,7 +35,7 @@ func Changes(ctx context.Context, dir datadir.Dir) (lines []string, err error) {
 
 	t := &trial{store: store, original: originalOf(dir), changedZones: changedZones(tz.Machine())}
 	if t.original != "" {
-		err = errors.Join(t.oldRelease(ctx, dir, t.original), t.defaults(ctx, t.original))
+		err = errors.Join(t.oldRelease(ctx, dir, t.original), t.defaults(ctx, t.original), t.protection(ctx, t.original))
 	}
 
 	lines, runErr := t.run(ctx)

@@ -21,7 +21,9 @@ func TestSiteAnnouncesDroppedLogin(t *testing.T) {
 	admin := harness.NewSiteVisitor(n).LogIn("admin")
 
 	for _, drop := range []func(){
-		func() { checkSays(t, n.Plain("site", "configure", "club", "--rules", file, "--json"), wider) },
+		func() {
+			checkSays(t, n.Plain("site", "configure", "club", "--rules", file, "--keep-closed=false", "--json"), wider)
+		},
 		func() { checkSays(t, n.Plain("site", "set", "club", "--allow", "", "--json"), wider) },
 		func() {
 			form := "do=configure&rules=" + url.QueryEscape(rate)

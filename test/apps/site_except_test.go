@@ -2,6 +2,7 @@ package apps
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"trivet/test/internal/harness"
@@ -17,11 +18,11 @@ func TestSiteExceptOpensMore(t *testing.T) {
 	office, v := harness.Office{Node: n}, harness.NewSiteVisitor(n)
 
 	office.Run(configure("", ""), `"production":"login"`)
-	office.Run(configure("'/hook'", ""), "access is wider", "the new except /hook", `"production":"restricted"`)
+	office.Run(configure("'/hook'", "--keep-closed=false "), "access is wider", "the new except /hook", `"production":"restricted"`)
 	v.Post("/hook", "event").Is(200, "event")
 	v.Get("/").Is(401)
 
-	office.Run(configure("'/hook', '/api/*'", "--keep-closed "), "!access is wider")
+	office.Run(configure("'/hook', '/api/*'", ""), "!access is wider")
 	v.Post("/hook", "event").Is(200, "event")
 	v.Get("/api/a").Is(401)
 
@@ -37,7 +38,7 @@ func TestSiteRootAloneIsGuarded(t *testing.T) {
 	}
 	harness.SiteRefused(n, "data directory", "site", "deploy", "club", serving(n.Data).Folder(t))
 
-	root := harness.SiteFiles{"a.txt": "on disk", "data/.htaccess": "Require all denied"}.Folder(t)
+	root := harness.SiteFiles{"a.txt": "on disk", "data/.htaccess": "Require all denied", "data/a.txt": ""}.Folder(t)
 	token := string(n.Plain("site", "token", "add", "club", "ci"))
 	v := harness.NewSiteVisitor(n)
 	v.Post(harness.SiteWebmail+"/api/sites/club/deploy", zipped(serving(root)),
@@ -45,5 +46,32 @@ func TestSiteRootAloneIsGuarded(t *testing.T) {
 
 	harness.SiteDeploy(n, serving(root))
 	v.Get("/a.txt").Is(200, "on disk")
-	harness.WantAll(t, n.Outcome("doctor", "--offline"), "their .htaccess closes: /data")
+	v.Get("/data/a.txt").Is(403)
+	checkSays(t, n.Plain("site", "log", "club"), "/data/.htaccess restricts access")
+}
+
+func TestUploadsKeepClosedWhatWasClosed(t *testing.T) {
+	t.Parallel()
+	n := harness.NewSiteNode(t)
+	v, admin := harness.NewSiteVisitor(n), harness.NewSiteVisitor(n).LogIn("admin")
+	token := "Authorization: Bearer " + strings.TrimSpace(string(n.Plain("site", "token", "add", "club", "ci")))
+	const api, closed = harness.SiteWebmail + "/api/sites/club/", "/members/.htaccess restricts access"
+
+	files := harness.SiteFiles{"index.html": "", "members/.htaccess": "Require valid-user", "members/list.txt": "Ann"}
+	upload, kind := harness.SiteUpload("to", "production", "a.zip", zipped(files))
+	admin.Post(harness.SiteWebmail+"/sites/club", upload, kind).Is(400, closed)
+	v.Post(api+"deploy", zipped(files), token).Is(400, closed)
+
+	files["site.toml"] = "rule = [{path = '/members/*', allow = ['accounts']}]"
+	v.Post(api+"deploy", zipped(files), token).Is(200)
+
+	build := zipped(harness.SiteFiles{"index.html": "", "members/list.txt": "Ann"})
+	v.Post(api+"deploy?to=staging", build, token).Is(200)
+	v.Post(api+"deploy", build, token).Is(400, "keep_closed=false")
+	v.Post(api+"promote?from=staging&to=production", "", token).Is(400, "keep_closed=false")
+	v.Post(api+"rollback?to=2", "", token).Is(400, "keep_closed=false")
+	v.Get("/members/list.txt").Is(401)
+
+	v.Post(api+"promote?from=staging&to=production&keep_closed=false", "", token).Is(200)
+	v.Get("/members/list.txt").Is(200, "Ann")
 }

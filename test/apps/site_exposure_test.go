@@ -128,10 +128,12 @@ func TestSiteNeverWidensAccessSilently(t *testing.T) {
 	open := project("w.js", "run_worker_first = false")
 	harness.SiteDeploy(n, open, "--to", "staging")
 	for _, widen := range []func(){
-		func() { checkSays(t, n.Plain("site", "deploy", "club", open.Folder(t)), wider) },
-		func() { checkSays(t, n.Plain("site", "rollback", "club"), wider) },
-		func() { checkSays(t, n.Plain("site", "promote", "club", "staging", "production"), wider) },
-		func() { v.Post(api+"deploy", zipped(open), token).Is(200, wider) },
+		func() { checkSays(t, n.Plain("site", "deploy", "club", open.Folder(t), "--keep-closed=false"), wider) },
+		func() { checkSays(t, n.Plain("site", "rollback", "club", "--keep-closed=false"), wider) },
+		func() {
+			checkSays(t, n.Plain("site", "promote", "club", "staging", "production", "--keep-closed=false"), wider)
+		},
+		func() { v.Post(api+"deploy?keep_closed=false", zipped(open), token).Is(200, wider) },
 		func() {
 			question := upload(open, 409, "now served without running the application")
 			v.Get("/pay.txt").Is(403)

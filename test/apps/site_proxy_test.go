@@ -16,7 +16,7 @@ import (
 func siteRules(n *harness.Node, format string, args ...any) {
 	n.T.Helper()
 	file := harness.SiteFiles{"rules": fmt.Sprintf(format, args...)}.Folder(n.T) + "/rules"
-	n.Command("", "site", "configure", "club", "--rules", file)
+	n.Command("", "site", "configure", "club", "--rules", file, "--keep-closed=false")
 }
 
 func siteSocket(n *harness.Node, path string, fields ...string) (*websocket.Conn, error) {

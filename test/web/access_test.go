@@ -48,7 +48,7 @@ func TestDeploymentThatOpensASiteWaitsForAnAnswer(t *testing.T) {
 	harness.SiteDeploy(n, harness.SiteFiles{"index.html": "one", "site.toml": "[[rule]]\ndeny = true\n"})
 
 	open := harness.SiteFiles{"index.html": "two"}
-	harness.SiteRefused(n, "would open the site club", "site", "deploy", "club", open.Folder(t), "--keep-closed")
+	harness.SiteRefused(n, "would open the site club", "site", "deploy", "club", open.Folder(t))
 
 	admin, visitor := harness.NewSiteVisitor(n).LogIn("admin"), harness.NewSiteVisitor(n)
 	admin.Post(harness.SiteWebmail+"/sites/club/overview", "do=rollback&on=production&to=2").Is(409, "Change nothing", "each upload").Lacks(`value="keep"`)

@@ -97,6 +97,10 @@ func (p *pages) act(w http.ResponseWriter, r *http.Request, v *web.Visit) error 
 	}
 
 	in["name"] = name
+	if r.PostForm.Get("opening") == "open" { // the answer to an [opening.Question]
+		in["keep_closed"] = false
+	}
+
 	var o outcome
 	ctx := opening.FromPage(r.Context(), v.Account.Address, r.PostForm)
 	err := p.backend.Operate(ctx, v.Account, "site."+action, in, &o)
@@ -141,7 +145,7 @@ func (p *pages) upload(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 		return p.render(w, r, v, outcome{}, web.Refusal(storage.KindInvalid, "sites.choose-zip"))
 	}
 	var o outcome
-	result, err := p.backend.Deploy(opening.FromPage(r.Context(), v.Account.Address, nil), v.Account, r.PathValue("site"), environment, zip)
+	result, err := p.backend.Deploy(opening.FromPage(r.Context(), v.Account.Address, nil), v.Account, r.PathValue("site"), environment, true, zip)
 	if err == nil {
 		err = json.Unmarshal(result, &o)
 	}

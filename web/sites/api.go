@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/base/opening"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -40,7 +39,8 @@ func (p *pages) call(r *http.Request) (result json.RawMessage, err error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx = opening.KeepClosed(ctx, query.Get("keep_closed") == "true")
+
+	keepClosed := query.Get("keep_closed") != "false"
 	if slices.Contains([]string{"true", "false"}, query.Get("keep_closed")) {
 		query.Del("keep_closed")
 	}
@@ -50,14 +50,14 @@ func (p *pages) call(r *http.Request) (result json.RawMessage, err error) {
 		valid = valid && slices.Contains(parameters[action], name) && query.Get(name) != ""
 	}
 	if valid && action == "deploy" {
-		return p.backend.Deploy(ctx, by, site, query.Get("to"), r.Body)
+		return p.backend.Deploy(ctx, by, site, query.Get("to"), keepClosed, r.Body)
 	}
 	if !valid || in == nil {
 		return nil, &storage.Error{Op: "read the request", Kind: storage.KindInvalid,
 			Hint: "use deploy?to=ENVIRONMENT, promote?from=ENVIRONMENT&to=ENVIRONMENT " +
-				"or rollback?on=ENVIRONMENT&to=NUMBER, and optionally keep_closed=true"}
+				"or rollback?on=ENVIRONMENT&to=NUMBER, and optionally keep_closed=false"}
 	}
-	in["name"] = site
+	in["name"], in["keep_closed"] = site, keepClosed
 	err = p.backend.Operate(ctx, by, "site."+action, in, &result)
 	return result, err
 }

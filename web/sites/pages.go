@@ -25,7 +25,7 @@ const uploadTime = 30 * time.Minute
 type Backend interface {
 	// Operate runs an operation of the control socket in an account's name.
 	Operate(ctx context.Context, by storage.Account, name string, in, out any) error
-	Deploy(ctx context.Context, by storage.Account, site, environment string, zip io.Reader) (
+	Deploy(ctx context.Context, by storage.Account, site, environment string, keepClosed bool, zip io.Reader) (
 		result json.RawMessage, err error)
 	// WithToken validates a site's token and returns the context and account under which it acts.
 	WithToken(ctx context.Context, site, secret string) (context.Context, storage.Account, error)

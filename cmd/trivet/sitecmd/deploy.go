@@ -17,13 +17,13 @@ import (
 	"trivet/storage"
 )
 
-const keepClosedHelp = "refuse a deployment that admits more visitors"
+const keepClosedHelp = "refuse a deployment that admits more visitors; =false opens"
 
 func (c siteCommands) deployCommand() *cobra.Command {
 	cmd := cli.Command("deploy NAME DIR", "Publish a directory or a ZIP file atomically", 2, 2, nil)
 	options := projectFlags(cmd)
 	targetFlag(cmd, options)
-	keepClosed := cmd.Flags().Bool("keep-closed", false, keepClosedHelp)
+	keepClosed := cmd.Flags().Bool("keep-closed", true, keepClosedHelp)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		result, err := c.deploy(cmd.Context(), args[0], args[1], *options, *keepClosed)
 		if err != nil {
@@ -61,7 +61,7 @@ func (c siteCommands) rollbackCommand() *cobra.Command {
 	cmd := cli.Command("rollback NAME", "Go back to an earlier deployment", 1, 1, nil)
 	cmd.Flags().IntVar(&in.Deployment, "to", 0, "deployment `NUMBER`; by default the previous one")
 	cmd.Flags().StringVar(&in.Environment, "on", storage.Production, "the `ENVIRONMENT`")
-	cmd.Flags().BoolVar(&in.KeepClosed, "keep-closed", false, keepClosedHelp)
+	in.KeepClosed = cmd.Flags().Bool("keep-closed", true, keepClosedHelp)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in.Name = args[0]
 		return cli.Call(c.Invocation, cmd, "site.rollback", in, printDeployed)

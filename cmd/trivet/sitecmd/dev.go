@@ -139,7 +139,7 @@ func versionsIn(dir string) versions {
 		if err != nil || name == "." {
 			return nil
 		}
-		hidden, packages := archive.Hidden(name), entry.Name() == "node_modules"
+		hidden, packages := archive.Omitted(name, entry.IsDir()), entry.Name() == "node_modules"
 		if info, err := entry.Info(); err == nil && !hidden && (packages || !entry.IsDir()) {
 			all[name] = versionOf(info)
 		}

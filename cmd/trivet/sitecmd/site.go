@@ -34,7 +34,7 @@ func (f *setupFlags) bind(cmd *cobra.Command) {
 
 // bindKeepClosed adds the flag of the commands that change a site.
 func (f *setupFlags) bindKeepClosed(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.KeepClosed, "keep-closed", false, "keep the restrictions that new rules would drop, such as a login")
+	f.KeepClosed = cmd.Flags().Bool("keep-closed", true, "keep the restrictions that new rules would drop, such as a login; =false opens")
 }
 
 // bindShortRules adds the flags that stand for one rule for all paths.

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"trivet/hosting/archive"
+	"trivet/hosting/htaccess"
 	"trivet/internal/app/workers"
 	"trivet/internal/base/lazyregexp"
 )
@@ -64,7 +65,7 @@ func (p *Project) addFolder(
 		return err
 	}
 	names, err := archive.List(folder, func(name string, folder bool) bool {
-		return archive.Hidden(name) || skip(name, folder)
+		return archive.Omitted(name, folder) || skip(name, folder)
 	})
 	for _, name := range names {
 		files[prefix+name] = path.Join(dir, name)
@@ -136,7 +137,7 @@ func (p *Project) addAssets(files map[string]string, sources []string) error {
 	private := p.private(sources)
 	err = p.addFolder(files, "public/", p.assets, func(name string, folder bool) bool {
 		switch {
-		case name == "_headers" || name == "_redirects": // read even if ignored, and never served
+		case name == "_headers" || name == "_redirects" || path.Base(name) == htaccess.Name: // read even if ignored, and never served
 			return false
 		case ignored.ignores(name, folder), path.Join(p.assets, name) == files["site.toml"],
 			neverAsset.MatchString(name) && !p.isWebWorker(path.Join(p.assets, name), name == builtWorker):

@@ -57,9 +57,10 @@ func NewSiteNode(t testing.TB, flags ...string) *Node {
 	return n
 }
 
+// SiteDeploy replaces what the site serves, also if that opens it.
 func SiteDeploy(n *Node, files SiteFiles, flags ...string) {
 	n.T.Helper()
-	n.Command("", append([]string{"site", "deploy", "club", files.Folder(n.T)}, flags...)...)
+	n.Command("", append([]string{"site", "deploy", "club", files.Folder(n.T), "--keep-closed=false"}, flags...)...)
 }
 
 // SiteRefused fails the test unless a command fails with some words.
