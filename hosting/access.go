@@ -101,7 +101,7 @@ func (v *Visit) enforce(r *http.Request, rule *rules.Rule, exempt bool) error {
 		err = v.limit(r, &rule.Rate, rule.MaxBody)
 	}
 	if err == nil && guards && rule.Allow != nil {
-		err = v.requireMember(r, rule.Allow)
+		err = v.requireMember(r, rule)
 	}
 	if err == nil && first {
 		v.matched = append(v.matched, rule)
@@ -109,11 +109,11 @@ func (v *Visit) enforce(r *http.Request, rule *rules.Rule, exempt bool) error {
 	return err
 }
 
-func (v *Visit) requireMember(r *http.Request, of rules.Audience) error {
+func (v *Visit) requireMember(r *http.Request, rule *rules.Rule) error {
 	if err := v.requireUser(r); err != nil {
 		return err
 	}
-	allowed, err := Includes(r.Context(), v.server.cfg.Store, of, v.User.Address)
+	allowed, err := v.release.allows(r.Context(), v.server.cfg.Store, rule, v.User)
 	if err == nil && !allowed {
 		err = v.notForUser()
 	}

@@ -86,7 +86,7 @@ func (e *environment) admits(ctx context.Context, id int64, targets []target) (b
 		if rule.Allow == nil || !slices.ContainsFunc(targets, func(t target) bool { return t.guardedBy(rule) }) {
 			continue
 		}
-		if allowed, err := Includes(ctx, store, rule.Allow, account.Address); !allowed {
+		if allowed, err := current.allows(ctx, store, rule, account); !allowed {
 			return false, err
 		}
 	}

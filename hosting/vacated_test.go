@@ -1,0 +1,28 @@
+package hosting
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestNextHolderOfAnAddressOpensNoDeployedPage(t *testing.T) {
+	const kim = "kim@example.org"
+	deployment := files{"index.html": "home", "site.toml": `rule = [{allow = ["ann@example.org", "Kim@example.org", "lee@example.org"]}]`}
+	f := newFixture(t, deployment)
+	f.addUser(kim)
+	f.get(200, www+"/", basic(kim, password))
+
+	f.Must(f.RemoveAccount(t.Context(), kim))
+	f.addUser(kim)
+	f.addUser("lee@example.org") // the first holder
+	f.get(403, www+"/", basic(kim, password))
+	f.get(200, www+"/", basic("lee@example.org", password))
+	f.get(200, www+"/", basic(f.ann.Address, password))
+
+	if changes, err := Vacated(t.Context(), f.Store); len(changes) != 1 || fmt.Sprint(changes[0].Names) != "["+kim+"]" {
+		t.Errorf("got %v (%v), want Kim for one site", changes, err)
+	}
+
+	f.deploy(deployment)
+	f.get(200, www+"/", basic(kim, password))
+}
