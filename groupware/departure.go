@@ -75,8 +75,6 @@ func (u *User) leaveTo(ctx context.Context, successor storage.Account, onlyKnown
 		passes, failure := u.Passes(ctx, c)
 		if passes && (known || !onlyKnown) {
 			failure = u.passOn(ctx, c, heir{Account: successor, known: known})
-		} else if failure == nil {
-			failure = u.markLeft(ctx, c)
 		}
 		if failure != nil {
 			err = errors.Join(err, fmt.Errorf("hand over %q: %w", c.Name(), failure))
@@ -136,7 +134,7 @@ func (u *User) hasPassedOn(c Collection) bool {
 func (u *User) inherited(c Collection) map[string]string {
 	properties := maps.Clone(c.Properties)
 	properties[collection.PropertyName] = c.Name()
-	for _, name := range []string{propertyWasShared, propertyLeft, collection.PropertyReadOnly} {
+	for _, name := range []string{propertyWasShared, collection.PropertyReadOnly} {
 		delete(properties, name)
 	}
 	if IsDefault(c) {

@@ -13,48 +13,17 @@ import (
 	"trivet/storage/collection"
 )
 
-// After 'account offboard kim hr --no-access', Kim's calendar Rota stays hers, because HR must not read it. Removing
-// Kim would then delete it for her team. So the removal first gives it to a member of that team.
-
-// propertyLeft marks a shared collection that a departure has left with the leaver.
-const propertyLeft = "left"
-
-func (u *User) markLeft(ctx context.Context, c Collection) error {
-	if c.Owner != u.Account.ID {
-		return nil
-	}
-
-	shares, err := u.store.Shares(ctx, c.ID)
-	if err != nil || len(shares) == 0 {
-		return err
-	}
-	return u.setOwnersProperty(ctx, c, propertyLeft, "1")
-}
+// Removing Kim would delete her calendar Rota for her team. So the removal first gives it to a member of that team.
 
 func (u *User) setOwnersProperty(ctx context.Context, c Collection, name, value string) error {
 	return u.store.Update(ctx, collection.Update{ID: c.ID, Account: c.Owner, Properties: map[string]string{name: value}})
 }
 
-// hasLeft reports whether the user was offboarded, and has not come back. Release 0.6.0 set no [propertyLeft], so only
-// the audit log knows its leavers.
-func (u *User) hasLeft(ctx context.Context, all []Collection) (bool, error) {
-	isMarked := func(c Collection) bool { return c.Owner == u.Account.ID && c.Properties[propertyLeft] != "" }
-	if !u.Account.Disabled || slices.ContainsFunc(all, isMarked) {
-		return u.Account.Disabled, nil
-	}
-
-	_, at, err := u.service.cfg.Store.LastChange(ctx, u.Account.ID, "account.offboard")
-	return !at.IsZero(), err
-}
-
-// LeaveToColleagues gives each collection that [User.Passes] names to one of the people who use it, if the user was
-// offboarded. Nobody gains a right to read or write. It describes what has passed on, and can be repeated.
+// LeaveToColleagues gives each collection that [User.Passes] names to one of the people who use it.
+// Nobody gains a right to read or write. It describes what has passed on, and can be repeated.
 func (u *User) LeaveToColleagues(ctx context.Context) (passed []string, _ error) {
 	all, err := u.store.List(ctx, u.Account.ID)
 	if err != nil {
-		return nil, err
-	}
-	if left, err := u.hasLeft(ctx, all); !left {
 		return nil, err
 	}
 
@@ -106,7 +75,7 @@ func (u *User) heirsOf(ctx context.Context, c Collection) (heirs []heir, _ error
 		return nil, err
 	}
 
-	accounts = slices.DeleteFunc(accounts, func(a storage.Account) bool { return a.Disabled || a.Service })
+	accounts = slices.DeleteFunc(accounts, func(a storage.Account) bool { return a.Disabled || a.Service || a.ID == u.Account.ID })
 	slices.SortFunc(accounts, func(a, b storage.Account) int { return cmp.Compare(a.ID, b.ID) })
 
 	breadth := func(s collection.Share) int {

@@ -39,8 +39,6 @@ func TestColleagueWithMostRightsGetsTheCalendar(t *testing.T) {
 	f.calendar = f.rota(collection.Share{Grantee: bob, Access: collection.Read}, collection.Share{Grantee: staff, Access: collection.Write})
 	f.put("u", strings.Replace(toStaff, staff, bob, 1))
 
-	f.leavesToColleagues(f.ann) // she is only disabled
-	f.offboard(f.ann)
 	f.leavesToColleagues(f.ann, `"Rota", which cat@example.org now owns`)
 	f.leavesToColleagues(f.ann)
 
@@ -80,14 +78,9 @@ func TestReadOnlyCalendarOutlivesItsHolderToo(t *testing.T) {
 	}
 }
 
-func TestAuditLogNamesLeaversOfAnEarlierRelease(t *testing.T) {
+func TestEnabledOwnerIsNoHeirOfTheDomainsCalendar(t *testing.T) {
 	f := newFixture(t)
-	f.rota(collection.Share{Grantee: bob, Access: collection.Write})
-	f.Note(storage.JournalEntry{Kind: storage.JournalChange, Account: f.ann.Account.ID, Service: "account.offboard", Outcome: "done"})
-	f.Must(f.WriteJournal(f.ctx))
-
-	f.ann.Account.Disabled = false // she has come back
-	f.leavesToColleagues(f.ann)
-	f.ann.Account.Disabled = true
+	f.rota(collection.Share{Grantee: "example.org", Access: collection.Write})
+	f.ann.Account.Disabled = false
 	f.leavesToColleagues(f.ann, `"Rota", which bob@example.org now owns`)
 }

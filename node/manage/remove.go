@@ -51,7 +51,7 @@ func (d *Directory) removeAccount(ctx context.Context, in accountRemoval) (out c
 	if err != nil {
 		return out, err
 	}
-	passed, err := d.PassOnCalendars(ctx, address)
+	passed, err := d.PassOn(ctx, address)
 	if err != nil {
 		return out, err
 	}
@@ -130,21 +130,6 @@ func (d *Directory) losses(ctx context.Context, address string) (lost []string, 
 		}
 	}
 	return lost, err
-}
-
-// PassOnCalendars gives colleagues the shared calendars and address books of an offboarded account that is about to
-// be removed or erased, and describes them.
-func (d *Directory) PassOnCalendars(ctx context.Context, address string) ([]string, error) {
-	a, err := d.Store.AccountByAddress(ctx, address)
-	if err != nil || d.Calendars == nil { // the removal reports the error
-		return nil, nil
-	}
-
-	passed, err := d.Calendars.OnBehalfOf(a).LeaveToColleagues(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("%s stays, because colleagues would lose what it shares: %w", address, err)
-	}
-	return passed, nil
 }
 
 // PrepareRemoval returns a function that ends an account's meetings, once it is removed or erased.

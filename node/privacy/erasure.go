@@ -110,7 +110,7 @@ func (s *Service) removeBy(
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.directory.PassOnCalendars(ctx, address); err != nil {
+	if _, err := s.directory.PassOn(ctx, address); err != nil {
 		return nil, err
 	}
 	if endMeetings, err = s.directory.PrepareRemoval(ctx, address); err != nil {
