@@ -32,7 +32,7 @@ type office struct {
 
 func newOffice(t *testing.T, users ...string) office {
 	t.Parallel()
-	n, _ := startNode(t)
+	n, _ := startNode(t, func(s *config.Settings) { s.Queue.Connections = 0 })
 	jar, _ := cookiejar.New(nil) // fails only for its options
 
 	o := office{t, n, &http.Client{Jar: jar}}
@@ -181,7 +181,7 @@ func TestOneOfTwoAdministratorsWhoEndEachOtherRemains(t *testing.T) {
 }
 
 func (o office) appoint(address string) {
-	o.must("account.set", `"password":"correct horse","address":"`+address+`"`)
+	o.must("account.set", `"create":true,"password":"correct horse","address":"`+address+`"`)
 	o.must("account.set", `"admin":true,"address":"`+address+`"`)
 	o.must("alias.add", `"address":"to-`+address+`","targets":["`+address+`"]`) // a removal begins with this write
 }
@@ -390,7 +390,7 @@ func TestRemovedAccountsAreRestoredFromABackupOnThePage(t *testing.T) {
 	o.must("account.remove", `"name":"x@"`) // no removal has its address now
 	o.must("account.remove", `"name":"kept@"`)
 	o.must("account.remove", `"name":"reused@"`)
-	o.must("account.set", `"address":"reused@"`)
+	o.must("account.set", `"create":true,"address":"reused@"`)
 
 	o.has(restore("&name=kept@"), "removal was undone")
 	o.has(restore("&name=gone@"), "created again")
@@ -424,7 +424,7 @@ func TestDroppingAllSparesMailThatWasNotShown(t *testing.T) {
 func TestRestoringANamesakeOffersAnotherAddress(t *testing.T) {
 	o := newOffice(t, "dan@")
 	o.must("account.remove", `"name":"dan@"`)
-	o.must("account.set", `"address":"dan@"`)
+	o.must("account.set", `"create":true,"address":"dan@"`)
 
 	restore := "do=removed-account&name=dan@&id=" + o.find(`name="id" value="(\d+)"`, o.get("/admin/accounts"))
 	o.has(o.post("/admin/accounts", restore), "another address", `<input name="as"`, "!--as")

@@ -230,7 +230,7 @@ func (c interrupted) Value(key any) any {
 // request. It returns how often the follower has written.
 func (p *changePair) run(t *testing.T, c changeCase, ahead int64) int64 {
 	p.number++
-	p.do(t.Context(), t, p.leader, changeStep{operation: "account.set", request: "address: u$@, no_password: true"}, "")
+	p.do(t.Context(), t, p.leader, changeStep{operation: "account.set", request: "address: u$@, remove_password: true"}, "")
 	p.doAll(t, c, ".")
 
 	theirs := sync.OnceFunc(func() { p.do(t.Context(), t, p.leader, c.step("<="), "a") })

@@ -355,6 +355,21 @@ func TestEveryFeatureInTheView(t *testing.T) {
 	}
 }
 
+// forwards returns the rows of forward.list, and checks that they are those of Ann's view.
+func (l *lifeCycle) forwards() (rows []string) {
+	all, err := accountpart.Forwards(l.Context(), l.node.Store, annAddress)
+	l.must(err)
+	for _, f := range all {
+		rows = append(rows, f.Kind+" "+f.Name)
+	}
+
+	viewed := slices.DeleteFunc(l.entries(), func(e accountpart.Entry) bool { return !e.Forwards || e.Suspended })
+	if len(viewed) != len(rows) {
+		l.Errorf("the list has %q, but the view %v", rows, viewed)
+	}
+	return rows
+}
+
 func TestLockOutSuspendsForwarding(t *testing.T) {
 	l := newLifeCycle(t)
 	ctx := t.Context()
@@ -365,12 +380,12 @@ func TestLockOutSuspendsForwarding(t *testing.T) {
 		s.SetRules(ctx, l.ann.ID, []rule.Rule{{If: rule.Condition{Test: rule.Over, Size: 1},
 			Then: []rule.Action{{Do: rule.Forward, Value: "thief@example.net"}}}}),
 	)
-	if got := accountpart.Forwarding(l.entries()); len(got) != 6 {
+	if got := l.forwards(); len(got) != 6 {
 		t.Errorf("before the lock-out: %v, want 6 entries", got)
 	}
 
 	l.do("account.lock", `"name":"ann@"`)
-	if got, want := fmt.Sprint(accountpart.Forwarding(l.entries())), "[inbox shop ann@example.org]"; got != want {
+	if got, want := fmt.Sprint(l.forwards()), "[inbox shop]"; got != want {
 		t.Errorf("after the lock-out: %s, want %s", got, want)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"strings"
-	"unicode/utf8"
 
 	"trivet/auth"
 	"trivet/internal/auth/weak"
@@ -58,7 +57,7 @@ func readInitialData(plan founding.Plan) (initialData, error) {
 			"admin-password-file (TRIVET_ADMIN, TRIVET_ADMIN_PASSWORD_FILE); to join one, set invitation-file")
 	}
 
-	verifier, err := readVerifier(plan.AdminPasswordFile)
+	verifier, err := readVerifier(plan.Admin, plan.AdminPasswordFile)
 	if err != nil {
 		return initialData{}, fmt.Errorf("admin-password-file: %w", err)
 	}
@@ -77,15 +76,15 @@ func readInitialData(plan founding.Plan) (initialData, error) {
 	return first, nil
 }
 
-// readVerifier reads a password from a file, checks its length, and derives the verifier to store.
-func readVerifier(passwordFile string) (storage.Verifier, error) {
+// readVerifier reads a password from a file, refuses a weak one, and derives the verifier to store.
+func readVerifier(address, passwordFile string) (storage.Verifier, error) {
 	password, err := founding.ReadSecret(passwordFile)
 	if err != nil {
 		return storage.Verifier{}, err
 	}
 
-	if utf8.RuneCountInString(password) < weak.MinLength {
-		return storage.Verifier{}, fmt.Errorf("the password must have at least %d characters", weak.MinLength)
+	if err := weak.Check(password, address); err != nil {
+		return storage.Verifier{}, err
 	}
 	return auth.NewVerifier(password)
 }

@@ -110,7 +110,7 @@ func (im *imapImport) addShareCommands(list []*listedImport) {
 		}
 
 		holder := claimHolder(taken, domain)
-		m.Commands = append(m.Commands, commandLine("account", "set", holder, "--no-password"), im.sharedImport(holder, entry.User, public))
+		m.Commands = append(m.Commands, commandLine("account", "set", holder, "--remove-password"), im.sharedImport(holder, entry.User, public))
 		for _, folder := range public {
 			for _, share := range readers[folder.Folder] {
 				m.Commands = append(m.Commands, shareCommand(holder, share.User, share))

@@ -13,7 +13,7 @@ func TestPublicFoldersGoToNoListedAccount(t *testing.T) {
 		{Account: "Public@example.org", User: "public"},
 	})
 
-	if got, want := reader.Commands[0], "trivet account set public2@example.org --no-password"; got != want {
+	if got, want := reader.Commands[0], "trivet account set public2@example.org --remove-password"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

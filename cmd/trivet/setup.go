@@ -133,7 +133,7 @@ func (c nodeCommands) setup(
 	}
 	defer unlock()
 
-	verifier, password, err := c.ChoosePassword(fromStdin)
+	verifier, password, err := c.ChoosePassword(admin, fromStdin)
 	if err != nil {
 		return installation{}, err
 	}

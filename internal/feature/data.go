@@ -20,8 +20,10 @@ type Data struct {
 	Views []View
 	// Lock does this kind's share of a lock-out. It is [Review], [Suspend], [Harmless], or a repeatable
 	// function that revokes or stops.
-	Lock    func(context.Context, *Lockout, Data) error
-	Removal Removal
+	Lock func(context.Context, *Lockout, Data) error
+	// Credential marks what opens the account in place of its password, and ends with it. Lock revokes it.
+	Credential bool
+	Removal    Removal
 	// Departure says what 'trivet account offboard' does to the kind. A lock-out is its first step.
 	Departure Fate
 	// Shared, if set, lists the items that other people or programs depend on. A departure and a removal name them.
@@ -68,9 +70,11 @@ type Item struct {
 	Value        any    `json:"-"`          // the input of [Add]; package gob must be able to encode it
 	Level        int    `json:",omitempty"` // of a program; a restore fills it in
 
-	Forwards  bool `json:"-"` // it can pass the account's mail to others
-	Suspended bool `json:"-"` // it is switched off
-	Partial   bool `json:"-"` // it has exceptions that Detail does not name
+	Forwards  bool     `json:"-"` // it can pass the account's mail to others
+	Targets   []string `json:"-"` // the addresses or hosts to which it does, as far as they are known
+	Exempt    bool     `json:"-"` // it does so even while the account is disabled
+	Suspended bool     `json:"-"` // it is switched off
+	Partial   bool     `json:"-"` // it has exceptions that Detail does not name
 	// Scope is the address or domain that the item is part of, or [WholeSystem]. Only its administrators
 	// may remove the item. It is empty for what the account's owner decides.
 	Scope string `json:"-"`

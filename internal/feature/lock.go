@@ -7,7 +7,8 @@ import (
 	"trivet/storage"
 )
 
-// Lockout is one run of 'trivet account lock'. The account is already disabled.
+// Lockout is one run of 'trivet account lock'. The account is already disabled, unless only its
+// credentials end.
 type Lockout struct {
 	Store   *storage.Store
 	Account storage.Account

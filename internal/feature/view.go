@@ -32,6 +32,8 @@ type View struct {
 	Kind    string // by default that of the Data
 	List    Lister // by default that of the Data
 	Remove  Action // nil for what can only be handed over
+	// Forwarders is a query for the IDs of the accounts that may have an item with [Item.Forwards].
+	Forwarders string
 	// Leave, if set, does what the departure of the account's owner requires.
 	Leave func(ctx context.Context, d Departure, item Item) error
 }
@@ -53,6 +55,11 @@ func (do Action) AtDeparture(ctx context.Context, d Departure, item Item) error 
 
 // Show returns the Views of a kind whose items all appear in one section.
 func Show(section Section, remove Action) []View { return []View{{Section: section, Remove: remove}} }
+
+// ShowForwarding returns the Views of a kind whose items can pass mail on. See [View.Forwarders].
+func ShowForwarding(forwarders string, remove Action) []View {
+	return []View{{Section: Delivery, Remove: remove, Forwarders: forwarders}}
+}
 
 // Views returns the views of all features in a section, by kind, with their defaults filled in.
 func Views(section Section) (all []View) {

@@ -6,7 +6,6 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
-	accountpart "trivet/internal/feature/account/part"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -33,40 +32,44 @@ func (s *Service) Feature() feature.Part {
 
 var accountData = feature.Declare(
 	feature.Data{
-		Kind:      "session",
-		Tables:    "web_session web_pending push_subscription jmap_subscription",
-		Lock:      endSessions,
-		Removal:   feature.Final,
-		Departure: feature.Ends,
-		List:      feature.Unlisted,
-		Restore:   feature.OmitAccess,
+		Kind:       "session",
+		Tables:     "web_session web_pending push_subscription jmap_subscription",
+		Lock:       endSessions,
+		Credential: true,
+		Removal:    feature.Final,
+		Departure:  feature.Ends,
+		List:       feature.Unlisted,
+		Restore:    feature.OmitAccess,
 	},
 	feature.Data{
-		Kind:      "oauth-device",
-		Tables:    "oauth_device",
-		Lock:      revokeDevices,
-		Removal:   feature.Final,
-		Departure: feature.Ends,
-		List:      feature.Select("SELECT name FROM oauth_device WHERE account_id = ?"),
-		Restore:   feature.OmitAccess,
+		Kind:       "oauth-device",
+		Tables:     "oauth_device",
+		Lock:       revokeDevices,
+		Credential: true,
+		Removal:    feature.Final,
+		Departure:  feature.Ends,
+		List:       feature.Select("SELECT name FROM oauth_device WHERE account_id = ?"),
+		Restore:    feature.OmitAccess,
 	},
 	feature.Data{
-		Kind:      "app-password",
-		Tables:    "app_password credential cram_secret imported_password",
-		Lock:      revokePasswords,
-		Removal:   feature.Undoable,
-		Departure: feature.Ends,
-		List:      feature.Select("SELECT name FROM app_password WHERE account_id = ?"),
-		Restore:   feature.OmitAccess,
+		Kind:       "app-password",
+		Tables:     "app_password credential cram_secret imported_password",
+		Lock:       revokeAppPasswords,
+		Credential: true,
+		Removal:    feature.Undoable,
+		Departure:  feature.Ends,
+		List:       feature.Select("SELECT name FROM app_password WHERE account_id = ?"),
+		Restore:    feature.OmitAccess,
 	},
 	feature.Data{
-		Kind:      "token",
-		Tables:    "token",
-		Lock:      revokeTokens,
-		Removal:   feature.Undoable,
-		Departure: feature.Ends,
-		List:      feature.Select("SELECT name FROM token WHERE account_id = ?"),
-		Restore:   feature.OmitAccess,
+		Kind:       "token",
+		Tables:     "token",
+		Lock:       revokeTokens,
+		Credential: true,
+		Removal:    feature.Undoable,
+		Departure:  feature.Ends,
+		List:       feature.Select("SELECT name FROM token WHERE account_id = ?"),
+		Restore:    feature.OmitAccess,
 	},
 	feature.Data{
 		Kind:      "second-factor",
@@ -92,11 +95,11 @@ func revokeDevices(ctx context.Context, l *feature.Lockout, _ feature.Data) (err
 	return err
 }
 
-func revokePasswords(ctx context.Context, l *feature.Lockout, _ feature.Data) error {
+func revokeAppPasswords(ctx context.Context, l *feature.Lockout, _ feature.Data) error {
 	address := l.Account.Address
 	have, err := l.Store.Credentials(ctx, address)
 
-	return errors.Join(err, l.Store.SetPassword(ctx, address, accountpart.VoidPassword(have.Verifier)),
+	return errors.Join(err,
 		feature.RevokeEach(have.AppPasswords, &l.AppPasswords, func(p storage.AppPassword) error {
 			return l.Store.RemoveAppPassword(ctx, address, p.Name)
 		}))

@@ -66,7 +66,7 @@ func (s *Service) Lock(ctx context.Context, in control.Named) (Locked, error) {
 		return Locked{}, err
 	}
 	l := &lockout{Service: s, account: account, result: Locked{Address: account.Address}}
-	for _, step := range []func(context.Context) error{l.holdOnce, l.disconnect, l.lockFeatures, l.holdQueued} {
+	for _, step := range []func(context.Context) error{l.holdOnce, l.disconnect, l.lockFeatures, l.voidPassword, l.holdQueued} {
 		err = errors.Join(err, step(ctx))
 	}
 	if err != nil {
@@ -94,6 +94,12 @@ func (l *lockout) lockFeatures(ctx context.Context) (err error) {
 	r.Sessions, r.AppPasswords, r.Devices = f.Sessions, f.AppPasswords, f.Devices
 	r.Tokens, r.Links, r.Scheduled = f.Tokens, f.Links, f.Scheduled
 	return err
+}
+
+// voidPassword comes after lockFeatures, which counts the devices that a new password would end too.
+func (l *lockout) voidPassword(ctx context.Context) error {
+	have, err := l.Store.Credentials(ctx, l.account.Address)
+	return errors.Join(err, l.Store.SetPassword(ctx, l.account.Address, accountpart.VoidPassword(have.Verifier)))
 }
 
 // holdQueued holds what the account's last connections have submitted, and what was being tried.

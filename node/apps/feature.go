@@ -24,7 +24,8 @@ var accountData = feature.Declare(
 		Tables: "app_sender app_inbox",
 		Views: []feature.View{
 			{Section: feature.Access, Kind: "application-sender", List: listUsers("app_sender"), Remove: removeSender},
-			{Section: feature.Delivery, Kind: "application-inbox", List: listUsers("app_inbox"), Remove: removeInbox},
+			{Section: feature.Delivery, Kind: "application-inbox", List: listUsers("app_inbox"), Remove: removeInbox,
+				Forwarders: "SELECT account_id FROM app_inbox"},
 		},
 		Lock:      feature.Review,
 		Removal:   feature.Undoable,

@@ -39,7 +39,7 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:      "webhook",
 		Tables:    "webhook",
-		Views:     feature.Show(feature.Delivery, removeHookItem),
+		Views:     feature.ShowForwarding("SELECT account_id FROM webhook", removeHookItem),
 		Lock:      feature.Suspend(pauseHook),
 		Removal:   feature.Undoable,
 		Departure: feature.Ends,
@@ -61,7 +61,7 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:      "scheduled-query",
 		Tables:    "query_schedule query_recipient",
-		Views:     feature.Show(feature.Delivery, removeScheduleItem),
+		Views:     feature.ShowForwarding("SELECT account_id FROM query_schedule", removeScheduleItem),
 		Lock:      feature.Suspend(pauseSchedule),
 		Removal:   feature.Undoable,
 		Departure: feature.Ends,
@@ -113,7 +113,7 @@ func listHooks(ctx context.Context, s *storage.Store, a storage.Account) (items 
 	hooks, err := s.Webhooks.List(ctx, a.ID)
 	for _, h := range hooks {
 		off := h.Paused && !h.AwaitsActivation
-		items = append(items, feature.Item{Name: h.Name, Detail: h.Host(), Forwards: true, Suspended: off,
+		items = append(items, feature.Item{Name: h.Name, Detail: h.Host(), Forwards: true, Targets: []string{h.Host()}, Suspended: off,
 			Content: fmt.Sprint(h.URL, h.Events, h.Tables), Value: bind(ctx, s, h, h.Database)})
 	}
 	return items, err
@@ -179,7 +179,7 @@ func listSchedules(ctx context.Context, s *storage.Store, a storage.Account) (it
 	for _, q := range schedules {
 		off := q.Due == 0 && !q.AwaitsActivation()
 		items = append(items, feature.Item{Name: q.Database + ": " + q.Name, Detail: strings.Join(q.To, ", "),
-			Forwards: true, Suspended: off, Content: q.Cron + q.Zone, Value: bind(ctx, s, q, q.Database)})
+			Forwards: true, Targets: q.To, Suspended: off, Content: q.Cron + q.Zone, Value: bind(ctx, s, q, q.Database)})
 	}
 	return items, err
 }

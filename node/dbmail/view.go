@@ -13,8 +13,9 @@ import (
 // grantViews shows the databases that send as an account, or store its mail.
 func grantViews(section feature.Section, role sqlmail.Role) []feature.View {
 	return []feature.View{{
-		Section: section,
-		List:    selectGrants(role, "g.account_id = ?1"),
+		Section:    section,
+		List:       selectGrants(role, "g.account_id = ?1"),
+		Forwarders: "SELECT account_id FROM sqlmail_grant",
 		Remove: func(ctx context.Context, s *storage.Store, _ storage.Account, item feature.Item) error {
 			database, err := s.DatabaseByName(ctx, item.Name)
 			if err != nil {

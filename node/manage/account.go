@@ -2,6 +2,7 @@ package manage
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"trivet/internal/base/partial"
@@ -34,6 +35,22 @@ type (
 		Targets []string `json:"targets" cli:"recipient"`
 	}
 )
+
+// Check refuses a new alias that looks like a pattern, since the mail that it is meant for would bounce.
+func (in AliasChange) Check() error {
+	if !strings.Contains(in.Address, "*") {
+		return nil
+	}
+	return control.Invalid("create alias "+in.Address,
+		"* is no wildcard; 'trivet domain set --catch-all' takes the mail for all unknown addresses")
+}
+
+func (d *Directory) addAlias(ctx context.Context, in AliasChange) (storage.Alias, error) {
+	if err := in.Check(); err != nil {
+		return storage.Alias{}, err
+	}
+	return d.Store.CreateAlias(ctx, in.Address, in.Targets)
+}
 
 // showAccount returns an account, or on request its whole view, which is not for tokens of the API.
 func (d *Directory) showAccount(ctx context.Context, in accountpart.ViewRequest) (any, error) {

@@ -23,11 +23,11 @@ type (
 		Address       string  `json:"address" cli:"new" help:"address of the account"`
 		Name          *string `json:"name" help:"display name"`
 		Password      string  `json:"password" cli:"stdin" help:"the password"`
-		Disabled      *bool   `json:"disabled" help:"may not log in; mail still arrives"`
+		Disabled      *bool   `json:"disabled" help:"may not log in or pass mail outside; mail still arrives"`
 		QuotaBytes    *int64  `json:"quota_bytes" help:"bytes of mail; 0: unlimited"`
 		QuotaMessages *int64  `json:"quota_messages" help:"number of messages; 0: unlimited"`
 
-		strict              bool   // refuse a weak new password
+		mustExist           bool   // an unknown address is an error
 		admin               *bool  // not for the API or a CSV file
 		removePassword      bool   // likewise
 		firstName, lastName string // from the CSV file
@@ -72,7 +72,7 @@ type (
 		Action   string   `json:"action" help:"create or update"`
 		Fields   []string `json:"fields" help:"what differs"`
 		Password string   `json:"password,omitempty" help:"generated, and shown only once"`
-		Weak     bool     `json:"weak_password,omitempty" help:"the new password is short, or the account's name"`
+		Ended    []string `json:"ended,omitempty" help:"the credentials that end with a removed password"`
 
 		Invitation *invitation.Made `json:"invitation,omitempty"`
 		invite     *invitation.Request
@@ -81,27 +81,9 @@ type (
 
 const (
 	opProvision = "no account was changed"
-	maxProblems = 10_000 // most problems listed in a result
+	noPassword  = "password=none" // in [Change.Fields]
+	maxProblems = 10_000          // most problems listed in a result
 )
-
-// accountRequest adds what tokens of the API must not change. The API refuses all keys that its own
-// request lacks.
-type accountRequest struct {
-	AccountRequest
-	Admin          *bool `json:"admin"`
-	RemovePassword bool  `json:"remove_password"`
-}
-
-func (d *Directory) setAccount(ctx context.Context, in accountRequest) (Provisioned, error) {
-	if in.RemovePassword && in.Password != "" {
-		return Provisioned{}, control.Invalid(opProvision, "give either a password or --remove-password")
-	}
-
-	in.admin = in.Admin
-	in.removePassword = in.RemovePassword
-	in.NoPassword = in.NoPassword || in.RemovePassword
-	return d.provision(ctx, []Wanted{in.Wanted}, in.BulkOptions, false)
-}
 
 // plan collects the changes that bring accounts to their desired state.
 type plan struct {
@@ -135,7 +117,7 @@ func (d *Directory) provision(
 
 	for _, w := range all {
 		err := p.add(ctx, w)
-		if storage.KindOf(err) == storage.KindUnavailable {
+		if storage.KindOf(err) == storage.KindUnavailable || w.mustExist && storage.KindOf(err) == storage.KindNotFound {
 			return Provisioned{}, err
 		}
 		p.result.Found++
@@ -255,6 +237,10 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 	if err != nil && !create {
 		return err
 	}
+	if create && w.mustExist {
+		return &storage.Error{Op: "change " + address, Kind: storage.KindNotFound,
+			Hint: "there is no such account; check the address, or create it with 'trivet account add'"}
+	}
 	if err := checkRole(now, w.admin); err != nil {
 		return err
 	}
@@ -297,9 +283,10 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 		return err
 	}
 
-	c.Weak = change.Verifier != nil && w.Password != "" && weak.Password(w.Password, address)
-	if c.Weak && w.strict {
-		return fmt.Errorf("the password needs %d characters, and must not be the account's name", weak.MinLength)
+	if change.Verifier != nil && w.Password != "" {
+		if err := weak.Check(w.Password, address); err != nil {
+			return err
+		}
 	}
 
 	if err := p.keepAdministrator(ctx, now, change, w); err != nil {
@@ -317,14 +304,9 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 	return nil
 }
 
-// checkRole refuses a role for a new account or a program.
+// checkRole refuses a role for a program.
 func checkRole(a storage.Account, admin *bool) error {
-	switch {
-	case admin == nil:
-		return nil
-	case a.ID == 0: // a mistyped address must not become an administrator, or hide that one remains
-		return errors.New("there is no such account; check the address, or use 'trivet account add'")
-	case *admin && a.Service:
+	if admin != nil && *admin && a.Service {
 		return fmt.Errorf("%s is a program's account, and cannot administer", a.Address)
 	}
 	return nil
@@ -400,6 +382,6 @@ func (p *plan) voidVerifier(ctx context.Context, c *Change) (*storage.Verifier, 
 		return nil, err
 	}
 
-	c.Fields = append(c.Fields, "password=none")
+	c.Fields = append(c.Fields, noPassword)
 	return new(accountpart.VoidPassword(now.Verifier)), nil
 }

@@ -27,7 +27,7 @@ type ImportRequest struct {
 // strictImport adds what tokens of the API cannot ask for.
 type strictImport struct {
 	ImportRequest
-	Strict bool `json:"strict"` // a row with a weak new password is invalid
+	Strict bool `json:"strict"` // take the cells of a workbook as they are shown
 	Invite bool `json:"invite"`
 
 	Hashes   bool `json:"hashes"`
@@ -46,7 +46,7 @@ func (d *Directory) importAccounts(ctx context.Context, in strictImport) (Provis
 		completeNames(all, string(d.Effective().LoginDomain))
 	}
 	for i := range all {
-		all[i].strict, all[i].invite = in.Strict, in.Invite
+		all[i].invite = in.Invite
 	}
 	in.NoPassword = in.NoPassword || in.Invite
 

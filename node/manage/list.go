@@ -52,7 +52,7 @@ func (d *Directory) listAccounts(ctx context.Context, in accountSelection, page 
 	if err != nil || in.Columns == (accountpart.Columns{}) {
 		return accounts, err
 	}
-	return accountpart.Summarize(ctx, d.Store, accounts, in.Columns)
+	return accountpart.Summarize(ctx, d.Store, accounts)
 }
 
 func (d *Directory) listDatabases(

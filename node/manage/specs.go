@@ -14,7 +14,7 @@ var (
 	ShowAccount = control.Spec[control.Named, storage.Account]{Name: "account.show",
 		Args: "ADDRESS", Summary: "Show an account"}
 	SetAccount = control.Spec[AccountRequest, Provisioned]{Name: "account.set",
-		Args: "ADDRESS", Summary: "Create an account, or change the given fields"}
+		Args: "ADDRESS", Summary: "Change the given fields of an account"}
 	ImportAccounts = control.Spec[ImportRequest, Provisioned]{Name: "account.import",
 		Args: "FILE", Summary: "Create, change and disable accounts from CSV",
 		Long: true}
@@ -55,9 +55,7 @@ func (d *Directory) provisioningOperations() map[string]control.Operation {
 			"alias.dependent.list": control.Op(d.planAliases),
 		},
 		RenameAccount.Bind(d.renameAccount),
-		AddAlias.Bind(func(ctx context.Context, in AliasChange) (storage.Alias, error) {
-			return d.Store.CreateAlias(ctx, in.Address, in.Targets)
-		}),
+		AddAlias.Bind(d.addAlias),
 		SetAlias.Bind(func(ctx context.Context, in AliasChange) (storage.Alias, error) {
 			return d.Store.SetAlias(ctx, in.Address, in.Targets)
 		}),

@@ -117,7 +117,7 @@ func storeForward(ctx context.Context, s *storage.Store, address string, targets
 	if err != nil {
 		return err
 	}
-	return s.SetForward(ctx, storage.Forward{Address: address, Targets: targets, Keep: f.Keep})
+	return s.SetForward(ctx, storage.Forward{Address: address, Targets: targets, Keep: f.Keep, LocalOnly: f.LocalOnly})
 }
 
 func storeCatchAll(ctx context.Context, s *storage.Store, name string, targets []string) error {

@@ -326,6 +326,8 @@ func (v *virtualImport) planForward(ctx context.Context, e *virtualEntry) (func(
 	f := storage.Forward{Address: e.Name, Keep: e.piped || slices.Contains(e.Targets, e.Name),
 		Targets: slices.DeleteFunc(slices.Clone(e.Targets), func(target string) bool { return target == e.Name })}
 
+	f.LocalOnly = v.forwards[e.Name].LocalOnly
+
 	switch now, forwarded := v.forwards[e.Name]; {
 	case !forwarded && len(f.Targets) == 0, forwarded && now.Keep == f.Keep && sameAddresses(now.Targets, f.Targets):
 		return nil, nil

@@ -218,7 +218,7 @@ func (c *check) grantAccess(_ context.Context, in accountpart.AccessRequest) err
 }
 
 func (c *check) addAlias(ctx context.Context, in manage.AliasChange) error {
-	return cmp.Or(c.setAlias(ctx, in), c.create(anAlias, in.Address))
+	return cmp.Or(in.Check(), c.setAlias(ctx, in), c.create(anAlias, in.Address))
 }
 
 func (c *check) setAlias(ctx context.Context, in manage.AliasChange) error {

@@ -83,8 +83,9 @@ type (
 		Listed  []string `toml:"listed"`
 	}
 	settingsForward struct {
-		Targets []string `toml:"targets"`
-		Keep    bool     `toml:"keep"`
+		Targets   []string `toml:"targets"`
+		Keep      bool     `toml:"keep"`
+		LocalOnly bool     `toml:"local_only,omitempty"`
 	}
 	settingsSpam struct {
 		Mode   string  `toml:"mode"`
@@ -212,7 +213,7 @@ func (a *Applier) addressesNow(ctx context.Context, s settingsText) error {
 		return err
 	}
 	for _, f := range forwards {
-		s.Forwards[f.Address] = settingsForward{f.Targets, f.Keep}
+		s.Forwards[f.Address] = settingsForward{f.Targets, f.Keep, f.LocalOnly}
 	}
 	policies, err := a.Store.SpamPolicies(ctx)
 	if err != nil {

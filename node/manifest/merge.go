@@ -24,9 +24,43 @@ func (wanted *settingsText) complete(now settingsText, text given) {
 	// An account without a forward receives its own mail, so a new forward keeps a copy.
 	wanted.Forwards = merge(wanted.Forwards, now.Forwards, text.section("forward"),
 		settingsForward{Keep: true})
+	wanted.completeLocalOnly(now, text.section("forward"))
 	wanted.Spam = merge(wanted.Spam, now.Spam, text.section("spam"), settingsSpam{})
 	wanted.Databases = merge(wanted.Databases, now.Databases, text.section("database"),
 		settingsDatabase{})
+}
+
+// completeLocalOnly gives each forward the local_only that it is to have in the end. Without that key, new targets
+// work, and old ones follow their account. Only a disabled account's forward can have it.
+func (wanted *settingsText) completeLocalOnly(now settingsText, keys map[[2]string]bool) {
+	isGiven := map[string]bool{}
+	for pair := range keys {
+		if pair[1] == "local_only" {
+			isGiven[storedName(pair[0])] = true
+		}
+	}
+
+	for address, f := range wanted.Forwards {
+		if !isGiven[storedName(address)] {
+			f.LocalOnly = sameNames(now.Forwards[address].Targets, f.Targets) && wanted.staysLocal(now, address)
+		}
+		f.LocalOnly = f.LocalOnly && wanted.disables(now, address)
+		wanted.Forwards[address] = f
+	}
+}
+
+// disables reports whether an account is disabled once the settings are applied.
+func (wanted *settingsText) disables(now settingsText, address string) bool {
+	if a, named := wanted.Accounts[address]; named {
+		return a.Disabled
+	}
+	return now.Accounts[address].Disabled
+}
+
+// staysLocal reports whether a stored forward is local only once its account is as wanted.
+func (wanted *settingsText) staysLocal(now settingsText, address string) bool {
+	f, there := now.Forwards[address]
+	return there && wanted.disables(now, address) && (f.LocalOnly || !now.Accounts[address].Disabled)
 }
 
 // checkNames rejects two spellings of the same address or domain, since only one would take effect.

@@ -151,11 +151,11 @@ func creations(now, wanted settingsText, admin string, step func(string, any, st
 			step("account.add", storage.NewAccount{Address: address, Service: true, Verifier: auth.NoPassword()},
 				"reserve %s for a program", address)
 		}
-		step(manage.SetAccount.Name, manage.AccountRequest{
+		step(manage.SetAccount.Name, manage.Creation{Create: true, AccountRequest: manage.AccountRequest{
 			Wanted: manage.Wanted{Address: address, Name: &a.Name, Disabled: &a.Disabled,
 				QuotaBytes: &a.QuotaBytes, QuotaMessages: &a.QuotaMessages},
 			BulkOptions: manage.BulkOptions{NoPassword: true},
-		}, "create the account %s, without a password", address)
+		}}, "create the account %s, without a password", address)
 	}
 	return nil
 }
@@ -211,8 +211,11 @@ func laterSteps(now, wanted settingsText, err *error) (steps []Step) {
 	}
 	for address, f := range sorted(wanted.Forwards) {
 		old, there := now.Forwards[address]
-		if there && old.Keep != f.Keep || !sameNames(old.Targets, f.Targets) {
+		if there && old.Keep != f.Keep || !sameNames(old.Targets, f.Targets) || f.LocalOnly != wanted.staysLocal(now, address) {
 			in := map[string]any{"address": address}
+			if f.LocalOnly != (sameNames(old.Targets, f.Targets) && wanted.staysLocal(now, address)) {
+				in["local_only"] = f.LocalOnly
+			}
 			if !there || old.Keep != f.Keep {
 				in["keep"] = f.Keep
 			}

@@ -94,6 +94,9 @@ func (a *API) call(r *http.Request, e endpoint, do control.Operation) (result an
 	if e.list {
 		do = listing(do, token, r.URL.Query())
 	}
+	if e.name == manage.SetAccount.Name {
+		do = creating(do)
+	}
 	if err = a.authorize(ctx, token, e, body); err == nil {
 		result, err = do(journal.WithActor(ctx, actor), body)
 	}
@@ -102,6 +105,17 @@ func (a *API) call(r *http.Request, e endpoint, do control.Operation) (result an
 	}
 	a.journal.NoteChange(actor, e.name, control.SubjectOf(body), err)
 	return result, err
+}
+
+// creating lets account/set create an unknown account. A request to disable one has a mistyped address.
+func creating(set control.Operation) control.Operation {
+	return control.Op(func(ctx context.Context, in manage.AccountRequest) (any, error) {
+		body, err := json.Marshal(manage.Creation{AccountRequest: in, Create: !in.Disables()})
+		if err != nil {
+			return nil, err
+		}
+		return set(ctx, body)
+	})
 }
 
 func (a *API) token(ctx context.Context, secret string) (storage.APIToken, error) {

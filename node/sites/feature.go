@@ -49,14 +49,15 @@ var accountData = feature.Declare(
 		Restore:   feature.OmitAccess,
 	},
 	feature.Data{
-		Kind:      "site-token",
-		Tables:    "site_token",
-		Lock:      revokeSiteTokens,
-		Removal:   feature.Undoable,
-		Departure: feature.Ends,
-		List:      listTokens,
-		Shared:    listTokens,
-		Restore:   feature.OmitAccess,
+		Kind:       "site-token",
+		Tables:     "site_token",
+		Lock:       revokeSiteTokens,
+		Credential: true,
+		Removal:    feature.Undoable,
+		Departure:  feature.Ends,
+		List:       listTokens,
+		Shared:     listTokens,
+		Restore:    feature.OmitAccess,
 	},
 )
 

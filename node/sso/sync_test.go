@@ -162,6 +162,24 @@ func TestAdministratorsDecisionStays(t *testing.T) {
 	}
 }
 
+func TestDirectorySuspendsAForwardUntilTheReturn(t *testing.T) {
+	const ann = "ann@example.org"
+	f := newFixture(t)
+	d := f.withDirectory("ann", "bob", "cy")
+	f.must(f.Store.SetForward(f.ctx, storage.Forward{Address: ann, Targets: []string{"ann@home.test"}}))
+
+	for _, c := range []struct {
+		control, synced string
+		outside, kept   int
+	}{{"514", "[ann@example.org] []", 0, 1}, {"512", "[] [ann@example.org]", 1, 0}} {
+		d.Set(annDN, "userAccountControl", c.control)
+		f.syncs(c.synced)
+		if to, err := f.Store.Resolve(f.ctx, ann); err != nil || len(to.Remote) != c.outside || len(to.Accounts) != c.kept {
+			t.Errorf("with %s, mail goes to %v and %v (%v), want %d and %d", c.control, to.Remote, to.Accounts, err, c.outside, c.kept)
+		}
+	}
+}
+
 func TestAccountsThatNeverLoggedInByLDAP(t *testing.T) {
 	f := newFixture(t)
 	d := f.withDirectory()

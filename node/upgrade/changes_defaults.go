@@ -25,6 +25,9 @@ func (t *trial) defaults(ctx context.Context, original datadir.Dir) error {
 	if err := t.absentSpamSettings(ctx); err != nil {
 		return err
 	}
+	if err := t.accounts(ctx); err != nil {
+		return err
+	}
 	return t.absentReportFolder(ctx)
 }
 

@@ -73,7 +73,7 @@ func TestPeopleRenameEverywhere(t *testing.T) {
 	n.Run("account rename " + peopleZelda + " jo@a.example")
 	n.Run("domain rename a.example c.example")
 	n.Run("alias remove zelda@c.example")
-	n.Run("account set zelda@c.example --password-stdin")
+	n.Run("account add zelda@c.example --password-stdin")
 
 	n.Run("alert set --every 10m", jo, "!zelda")
 	n.Has(n.IMAP(peopleBob, password, `LSUB "" *`), "Other Users/"+jo+"/INBOX", "!zelda")

@@ -76,7 +76,7 @@ func TestPeopleRename(t *testing.T) {
 	// The next holder of an address gets nothing that was granted to it.
 	n.Run("account rename ann@a.example jo@a.example")
 	n.Run("alias remove ann@a.example")
-	n.Run("account set ann@a.example --password-stdin")
+	n.Run("account add ann@a.example --password-stdin")
 	n.Has(n.Basic("jo@a.example", "GET", "home.example", "/", ""), "welcome")
 	n.Has(n.Basic("ann@a.example", "GET", "home.example", "/", ""), "403 ")
 	n.Verify()

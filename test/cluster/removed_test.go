@@ -91,7 +91,7 @@ func TestRemovedInACluster(t *testing.T) {
 	c := harness.NewCluster(t, 3)
 	first, second, third := harness.Office{Node: c.Nodes[0]}, harness.Office{Node: c.Nodes[1]}, harness.Office{Node: c.Nodes[2]}
 	kim := "kim@" + domain
-	first.Run("account set " + kim + " --password-stdin")
+	first.Run("account add " + kim + " --password-stdin")
 	first.Has(first.IMAP(kim, password, "CREATE Kept"), "t2 OK")
 	first.Run("account remove "+kim, "kept_until")
 	c.Agree()

@@ -33,7 +33,7 @@ func followingPass(o harness.Office) string {
 // storeFollow leaves a mirror that is in use, and has followed a renumbered message.
 func storeFollow(n *harness.Node) {
 	o := harness.Office{Node: n}
-	o.Run("account set tried@" + domain + " --no-password")
+	o.Run("account set tried@" + domain + " --remove-password")
 	source := n.RawIMAP("source")
 	pass := followingPass(o)
 

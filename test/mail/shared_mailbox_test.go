@@ -16,7 +16,6 @@ func TestSharedMailboxLosesItsPassword(t *testing.T) {
 		command, want string
 		opens         bool
 	}{
-		{"set " + info + " --no-password", "give --remove-password", true},
 		{"set " + info + " --remove-password --dry-run", "password=none", true},
 		{"show " + info, "Password: yes", true},
 		{"set " + info + " --remove-password", "password=none", false},

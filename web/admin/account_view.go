@@ -50,6 +50,7 @@ func (v accountView) LastLogin() *accountLogin {
 type accountEntry struct {
 	ID, Section, Kind, Name, Detail, Scope, Fate string
 	Partial, Forwards, Suspended, Departs        bool
+	LocalOnly                                    bool   `json:"local_only"`
 	Level                                        string `json:"-"` // of a share of all folders: a key of the catalogue
 }
 
@@ -63,7 +64,7 @@ func (v accountView) In(section string) []accountEntry {
 
 // Forwards reports whether something passes the account's mail to others.
 func (v accountView) Forwards() bool {
-	return slices.ContainsFunc(v.Entries, func(e accountEntry) bool { return e.Forwards && !e.Suspended })
+	return slices.ContainsFunc(v.Entries, func(e accountEntry) bool { return e.Forwards && !e.Suspended && !e.LocalOnly })
 }
 
 // wholeSystem is the scope of the entries that no domain's administrator may change.

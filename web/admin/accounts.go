@@ -261,15 +261,15 @@ func loadAccount(c *call) (any, error) {
 		{"session.list", about, &p.Sessions}, {"connection.list", about, &p.Open}, {"oauth.device.list", about, &p.OAuth}}); err != nil || account.Service {
 		return p, err
 	}
-	var forwards []storage.Forward
+	var forwards []forwarding
 	var choices []storage.SpamChoice
 	if err := c.askAll([]question{{"account.limit.show", about, &p.Sending}, {"vacation.show", about, &p.Vacation},
-		{"spam.choices", object{}, &choices}, {"forward.list", object{}, &forwards}}); err != nil {
+		{"spam.choices", object{}, &choices}, {"forward.list", about, &forwards}}); err != nil {
 		return nil, err
 	}
 	p.Replying = p.Vacation.Active(c.now)
-	if i := slices.IndexFunc(forwards, func(f storage.Forward) bool { return f.Address == account.Address }); i >= 0 {
-		p.Forward = forwards[i]
+	if i := slices.IndexFunc(forwards, func(f forwarding) bool { return f.Kind == "forward" }); i >= 0 {
+		p.Forward = forwards[i].Forward
 	}
 	if i := slices.IndexFunc(choices, func(s storage.SpamChoice) bool { return s.Account == account.ID }); i >= 0 {
 		p.Choice = choices[i]

@@ -52,10 +52,16 @@ func changedGroup(c *call, f form) (any, error) {
 	}{g, g.Name, true}, nil
 }
 
+// forwarding is a row of forward.list.
+type forwarding struct {
+	storage.Forward
+	Kind, Name string
+}
+
 type addressesPage struct {
 	Aliases  []storage.Alias
 	Groups   []storage.Group
-	Forwards []storage.Forward
+	Forwards []forwarding
 	Query    string
 }
 
@@ -73,7 +79,7 @@ func loadAddresses(c *call) (any, error) {
 	p.Aliases = slices.DeleteFunc(p.Aliases,
 		func(a storage.Alias) bool { return !c.scope.has(a.Address) })
 	p.Groups = slices.DeleteFunc(p.Groups, func(g storage.Group) bool { return !wanted(g.Address, g.Members) })
-	p.Forwards = slices.DeleteFunc(p.Forwards, func(f storage.Forward) bool { return !wanted(f.Address, f.Targets) })
+	p.Forwards = slices.DeleteFunc(p.Forwards, func(f forwarding) bool { return !wanted(f.Address, append([]string{f.Name}, f.Targets...)) })
 	return p, err
 }
 

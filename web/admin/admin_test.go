@@ -99,7 +99,7 @@ func newBench(t *testing.T) *bench {
 		"alias.list":         `[{"address":"info@example.org","targets":["ann@example.org"]},{"address":"info@example.net","targets":["eve@example.net"]}]`,
 		"group.list":         `[{"address":"team@example.net","members":["eve@example.net"]}]`,
 		"group.show":         `{"address":"team@example.org","owner":"postmaster@example.org","senders":"members","members":["ann@example.org"]}`,
-		"forward.list":       `[{"address":"eve@example.net","targets":["eve@example.com"]}]`,
+		"forward.list":       `[{"address":"eve@example.net","targets":["eve@example.com"],"kind":"forward"}]`,
 		"queue.list":         `{"totals":{"due":3,"held":1,"maybe_duplicate":1},"recipients":[{"id":77,"address":"x@example.com","state":"due","attempts":2,"reply":"<b>later</b>","message":{"sender":"ann@example.org"}}],"next":77}`,
 		"route.list":         `[{"domain":"*","host":"smtp.example.com","port":587,"tls":"verify"},{"domain":"b","host":"h","port":25,"tls":"starttls","user":"u"}]`,
 		"vacation.show":      `{"from":"2026-12-24T12:30:00Z"}`,

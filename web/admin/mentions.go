@@ -9,7 +9,7 @@ const maxMentions = 20
 // administrators get none, because the places may be in other domains.
 func (c *call) passMentions(query url.Values) {
 	mentions, _ := c.Result["mentions"].(map[string]any)
-	for _, kind := range []string{"lost", "cleared", "remaining"} {
+	for _, kind := range []string{"passed", "lost", "cleared", "remaining"} {
 		query.Del(kind)
 		places, _ := mentions[kind].([]any)
 		if len(places) > maxMentions {

@@ -50,7 +50,7 @@ func (c accountCommands) accountCommand() *cobra.Command {
 		c.connectionCommand(),
 		c.oauthDeviceCommand(),
 		c.accountDisableCommand(),
-		cli.Command("enable ADDRESS", "Enable login for a disabled account", 1, 1,
+		cli.Command("enable ADDRESS", "Undo 'account disable'", 1, 1,
 			func(cmd *cobra.Command, args []string) error { return c.setDisabled(cmd, args[0], false) }),
 		c.lockCommand(),
 		c.accountQuotaCommand(),
@@ -140,7 +140,7 @@ func (c accountCommands) accountAddCommand() *cobra.Command {
 func (c accountCommands) addAccount(cmd *cobra.Command, account newAccount, fromStdin bool) (err error) {
 	var made accountWithPassword
 	if !account.Invite {
-		if account.Verifier, made.Password, err = c.ChoosePassword(fromStdin); err != nil {
+		if account.Verifier, made.Password, err = c.ChoosePassword(account.Address, fromStdin); err != nil {
 			return err
 		}
 	}
@@ -159,7 +159,7 @@ func (c accountCommands) addAccount(cmd *cobra.Command, account newAccount, from
 type accountChange struct {
 	manage.AccountRequest
 	Admin          *bool `json:"admin" help:"may administer this system; =false takes that away"`
-	RemovePassword bool  `json:"remove_password" help:"end the password and its sessions, or create the account without one; app passwords stay"`
+	RemovePassword bool  `json:"remove_password" help:"end the password with all sessions, app passwords and tokens, or create the account without one"`
 }
 
 func (c accountCommands) setCommand() *cobra.Command {
@@ -180,32 +180,7 @@ func (c accountCommands) setCommand() *cobra.Command {
 		}
 		return flags.Set("quota-bytes", fmt.Sprint(int64(quota)))
 	}
-	cmd.PostRunE = func(cmd *cobra.Command, args []string) error { return c.warnAfterChange(cmd, args[0]) }
 	return cmd
-}
-
-// warnAfterChange warns of what stays in effect after 'account set'.
-func (c accountCommands) warnAfterChange(cmd *cobra.Command, address string) error {
-	on := func(flag string) bool { return cmd.Flag(flag).Value.String() == "true" }
-	if on("dry-run") {
-		return nil
-	}
-	if on("disabled") {
-		c.warnOfForwarding(cmd, address)
-	}
-	if !on("no-password") || on("password-stdin") {
-		return nil
-	}
-
-	view, err := c.view(cmd, address)
-	if err != nil {
-		return err
-	}
-	if !view.NoPassword {
-		fmt.Fprintf(c.Err, "trivet: warning: --no-password is for new accounts; to end a password that %s has, "+
-			"give --remove-password\n", view.Address)
-	}
-	return nil
 }
 
 func quotaOf(a storage.Account) string {
@@ -220,9 +195,9 @@ func quotaOf(a storage.Account) string {
 }
 
 func (c accountCommands) accountDisableCommand() *cobra.Command {
-	cmd := cli.Command("disable ADDRESS", "Disable login for an account; it still gets mail", 1, 1,
+	cmd := cli.Command("disable ADDRESS", "Suspend an account: it cannot log in or pass mail outside, but still gets mail", 1, 1,
 		nil)
-	undo := cmd.Flags().Bool("undo", false, "enable login again")
+	undo := cmd.Flags().Bool("undo", false, "enable the account again")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return c.setDisabled(cmd, args[0], !*undo)
 	}
@@ -239,20 +214,19 @@ func (c accountCommands) setDisabled(cmd *cobra.Command, argument string, disabl
 		manage.DisableChange{Address: address, Disabled: disabled}, &account); err != nil {
 		return err
 	}
-	defer c.warnOfForwarding(cmd, address)
 	if account.Disabled {
-		return c.Print(account, cli.Line("login disabled for %s", account.Address))
+		return c.printWithForwards(cmd, account, account.Address, "login disabled for "+account.Address)
 	}
 
-	defer c.warnOfDeparture(cmd, address)
-	return c.Print(account, cli.Line("login enabled for %s", account.Address))
+	defer c.noteDeparture(cmd, address)
+	return c.printWithForwards(cmd, account, account.Address, "login enabled for "+account.Address)
 }
 
-// warnOfDeparture says what enabling does not undo, if the account looks offboarded.
-func (c accountCommands) warnOfDeparture(cmd *cobra.Command, address string) {
-	if v, err := c.view(cmd, address); err == nil && (v.NoPassword || len(accountpart.Forwarding(v.Entries)) > 0) {
-		fmt.Fprintf(c.Err, "trivet: warning: if the account was offboarded, its password, groups, shared aliases, "+
-			"roles, access and property do not return; check 'trivet account show %s'\n", v.Address)
+// noteDeparture says what enabling does not undo, if the account looks offboarded.
+func (c accountCommands) noteDeparture(cmd *cobra.Command, address string) {
+	if v, err := c.view(cmd, address); err == nil && v.NoPassword {
+		fmt.Fprintf(c.Err, "trivet: the account has no password. If it was offboarded, its groups, shared aliases, "+
+			"roles, access and property do not return either; check 'trivet account show %s'\n", v.Address)
 	}
 }
 

@@ -35,7 +35,7 @@ func (c accountCommands) accountPasswordCommand() *cobra.Command {
 		if change.CRAMNetworks, err = c.cramNetworks(cmd, *cram, args[1:]); err != nil {
 			return err
 		}
-		password, made, err := c.TakePassword(*fromStdin)
+		password, made, err := c.TakePassword(address, *fromStdin)
 		if err != nil {
 			return err
 		}
@@ -118,7 +118,7 @@ func (c accountCommands) appPasswordAddCommand() *cobra.Command {
 		if _, err := auth.ParseScope(*scope); err != nil {
 			return cli.UsageOf(cmd, fmt.Errorf("--%w", err))
 		}
-		password, made, err := c.TakePassword(*fromStdin)
+		password, made, err := c.TakePassword(address, *fromStdin)
 		if err != nil {
 			return err
 		}

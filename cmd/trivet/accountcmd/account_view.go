@@ -108,6 +108,9 @@ func printSection(w io.Writer, v accountpart.View, section feature.Section) {
 		if e.Suspended {
 			e.Kind += " (off)"
 		}
+		if e.LocalOnly {
+			e.Kind += localOnly
+		}
 		if e.Partial {
 			e.Kind += " (with exceptions)"
 		}
@@ -186,25 +189,5 @@ func printFates(w io.Writer, title string, all []feature.Dependent) {
 	}
 	for _, d := range all {
 		fmt.Fprintf(w, "  %s: %s\n", d, fateTexts[d.Fate])
-	}
-}
-
-// warnOfForwarding names all that still passes an account's mail to others. For an enabled account it adds
-// the reply and the shares, which offboarding may have left.
-func (c accountCommands) warnOfForwarding(cmd *cobra.Command, address string) {
-	v, err := c.view(cmd, address)
-	if err != nil {
-		fmt.Fprintf(c.Err, "trivet: warning: cannot tell whether mail is still passed on: %v\n", err)
-	}
-
-	for _, e := range accountpart.Forwarding(v.Entries) {
-		fmt.Fprintf(c.Err, "trivet: warning: mail is still passed on by the %s; end that with 'trivet account entry remove %s %s'\n",
-			escaped(e.String()), v.Address, e.ID)
-	}
-	for _, e := range v.Entries {
-		if !v.Disabled && !e.Forwards && !e.Suspended && (e.Kind == "automatic-reply" || e.Kind == "account-share") {
-			fmt.Fprintf(c.Err, "trivet: warning: the account still has the %s; end that with 'trivet account entry remove %s %s'\n",
-				escaped(e.String()), v.Address, e.ID)
-		}
 	}
 }

@@ -20,7 +20,7 @@ func (c addressCommands) aliasCommand() *cobra.Command {
 	alias := cli.Group("alias", "Aliases: further addresses for local or remote recipients")
 	alias.AddCommand(
 		c.aliasAddCommand(),
-		cli.DeclaredWithCheck(c.Invocation, manage.SetAlias, printAlias, c.warnOfWildcard),
+		cli.Declared(c.Invocation, manage.SetAlias, printAlias),
 		cli.Declared(c.Invocation, manage.ListAliases, func(w io.Writer, all []storage.Alias) {
 			for _, a := range all {
 				fmt.Fprintf(w, "%s\t%s\n", a.Address, strings.Join(a.Targets, ", "))
@@ -33,7 +33,7 @@ func (c addressCommands) aliasCommand() *cobra.Command {
 }
 
 func (c addressCommands) aliasAddCommand() *cobra.Command {
-	cmd := cli.DeclaredWithCheck(c.Invocation, manage.AddAlias, printAlias, c.warnOfWildcard)
+	cmd := cli.Declared(c.Invocation, manage.AddAlias, printAlias)
 	add := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := add(cmd, args)
@@ -69,15 +69,6 @@ func aliasImportProblems(r manage.AliasesImported) error {
 		return fmt.Errorf("%d lines cannot be imported, or only in part", len(r.Problems))
 	case len(r.Problems) > 0:
 		return fmt.Errorf("%d lines cannot be imported", len(r.Problems))
-	}
-	return nil
-}
-
-// warnOfWildcard warns if an alias looks like a pattern. It never fails, since * is valid in an address.
-func (c addressCommands) warnOfWildcard(a storage.Alias) error {
-	if strings.Contains(a.Address, "*") {
-		fmt.Fprintf(c.Err, "trivet: warning: * is no wildcard in an alias, so %s matches only that exact address; "+
-			"'trivet domain set --catch-all' takes the mail for all unknown addresses\n", a.Address)
 	}
 	return nil
 }

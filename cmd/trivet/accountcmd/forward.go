@@ -1,8 +1,10 @@
 package accountcmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -10,8 +12,6 @@ import (
 	"trivet/cmd/trivet/cli"
 	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/control"
-	"trivet/node/manage"
-	"trivet/paging"
 	"trivet/storage"
 )
 
@@ -19,7 +19,7 @@ func (c addressCommands) forwardCommand() *cobra.Command {
 	forward := cli.Group("forward", "Mail forwarding")
 	forward.AddCommand(
 		c.forwardAddCommand(),
-		cli.Command("list", "List the accounts whose mail is forwarded", 0, 0, c.forwardList),
+		cli.Command("list", "List the forwards, rules, scripts and webhooks that pass mail on", 0, 0, c.forwardList),
 		cli.Command("remove ADDRESS", "Stop forwarding the mail of an account", 1, 1,
 			c.forwardRemove),
 	)
@@ -52,35 +52,41 @@ func forwardText(f storage.Forward) string {
 	return text
 }
 
-// forwardList adds to its text the rules, scripts and hooks that pass mail on, unless a page is asked for.
 func (c addressCommands) forwardList(cmd *cobra.Command, _ []string) error {
-	var accounts []accountpart.Summary
-	if !c.JSON && paging.From(cmd.Context()) == (paging.Request{}) {
-		if err := c.Ask(cmd.Context(), manage.ListAccounts.Name, accountpart.Columns{Forwarding: true}, &accounts); err != nil {
-			return err
-		}
-	}
-
-	return cli.Call(c.Invocation, cmd, "forward.list", control.Nothing{}, func(w io.Writer, forwards []storage.Forward) {
-		printForwards(w, forwards)
-		printOtherForwarding(w, accounts)
-	})
+	return cli.Call(c.Invocation, cmd, "forward.list", control.Named{}, printForwards)
 }
 
-func printOtherForwarding(w io.Writer, accounts []accountpart.Summary) {
-	for _, a := range accounts {
-		for _, e := range a.Forwarding {
-			if e.Kind != "forward" {
-				fmt.Fprintf(w, "%s\tby the %s\n", a.Address, escaped(e.String()))
-			}
-		}
-	}
-}
+const localOnly = " (nothing goes outside while the account is disabled)"
 
-func printForwards(w io.Writer, forwards []storage.Forward) {
+func printForwards(w io.Writer, forwards []accountpart.Forwarding) {
 	for _, f := range forwards {
-		fmt.Fprintf(w, "%s\t%s\n", f.Address, forwardText(f))
+		text := forwardText(storage.Forward{Targets: f.Targets, Keep: f.Keep != nil && *f.Keep})
+		if f.Keep == nil {
+			text = strings.TrimSpace(fmt.Sprintf("%s by the %s %s", text, f.Kind, f.Name))
+		}
+		if f.LocalOnly {
+			text += localOnly
+		}
+		fmt.Fprintf(w, "%s\t%s\n", f.Address, escaped(text))
 	}
+}
+
+// printWithForwards prints the result of a change to an account. The text adds what passes its mail on now.
+func (c accountCommands) printWithForwards(cmd *cobra.Command, result any, address, line string) error {
+	var forwards []accountpart.Forwarding
+	var err error
+	if !c.JSON {
+		err = c.Ask(cmd.Context(), "forward.list", control.Named{Name: address}, &forwards)
+	}
+	forwards = slices.DeleteFunc(forwards, func(f accountpart.Forwarding) bool { return f.Address != address }) // 0.7.0 lists all
+
+	return cmp.Or(c.Print(result, func(w io.Writer) {
+		fmt.Fprintln(w, line)
+		if len(forwards) > 0 {
+			fmt.Fprintln(w, "\nWhat passes its mail on")
+		}
+		printForwards(w, forwards)
+	}), err)
 }
 
 func (c addressCommands) forwardRemove(cmd *cobra.Command, args []string) error {
@@ -93,6 +99,6 @@ func (c addressCommands) forwardRemove(cmd *cobra.Command, args []string) error 
 		return err
 	}
 
-	defer accountCommands(c).warnOfForwarding(cmd, address)
-	return c.Print(control.Removed{Removed: address}, cli.Line("the forward of %s is removed", address))
+	return accountCommands(c).printWithForwards(cmd, control.Removed{Removed: address}, address,
+		"the forward of "+address+" is removed")
 }

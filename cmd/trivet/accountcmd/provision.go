@@ -27,10 +27,10 @@ func printProvisioned(w io.Writer, p manage.Provisioned) {
 		if c.Invitation != nil && c.Invitation.Link != "" {
 			fmt.Fprintf(w, "\tlink (shown only now): %s", c.Invitation.Link)
 		}
-		if c.Weak {
-			fmt.Fprint(w, "\twarning: the password can be guessed")
-		}
 		fmt.Fprintln(w)
+		for _, credential := range c.Ended {
+			fmt.Fprintf(w, "end\t%s\t%s\n", c.Address, escaped(credential))
+		}
 	}
 	verb := "changed"
 	if p.DryRun {

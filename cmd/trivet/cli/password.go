@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -26,8 +25,8 @@ func PasswordFlag(cmd *cobra.Command) *bool {
 
 // ChoosePassword reads or generates a password and returns its verifier. made is the password if it
 // was generated, so that the caller can print it.
-func (c *Invocation) ChoosePassword(fromStdin bool) (v storage.Verifier, made string, err error) {
-	password, made, err := c.TakePassword(fromStdin)
+func (c *Invocation) ChoosePassword(address string, fromStdin bool) (v storage.Verifier, made string, err error) {
+	password, made, err := c.TakePassword(address, fromStdin)
 	if err != nil {
 		return v, "", err
 	}
@@ -37,9 +36,9 @@ func (c *Invocation) ChoosePassword(fromStdin bool) (v storage.Verifier, made st
 	return v, made, err
 }
 
-// TakePassword reads a password from standard input or generates one. made is the password if it
-// was generated, and empty otherwise.
-func (c *Invocation) TakePassword(fromStdin bool) (password, made string, err error) {
+// TakePassword reads an account's new password from standard input or generates one. It refuses a weak one.
+// made is the password if it was generated, and empty otherwise.
+func (c *Invocation) TakePassword(address string, fromStdin bool) (password, made string, err error) {
 	if !fromStdin {
 		made = auth.NewPassword()
 		return made, made, nil
@@ -47,10 +46,8 @@ func (c *Invocation) TakePassword(fromStdin bool) (password, made string, err er
 	if password, err = ReadPassword(c.In); err != nil {
 		return "", "", err
 	}
-	if utf8.RuneCountInString(password) < weak.MinLength {
-		fmt.Fprintf(c.Err,
-			"trivet: warning: the password has less than %d characters and can be guessed\n",
-			weak.MinLength)
+	if err := weak.Check(password, address); err != nil && password != "" { // the verifier refuses an empty one
+		return "", "", err
 	}
 	return password, "", nil
 }

@@ -1,8 +1,9 @@
-// Package weak recognises new passwords that are among the first guesses. Pages refuse them, and
-// commands warn.
+// Package weak recognises new passwords that are among the first guesses. Every entrance refuses
+// them, except as imported hashes.
 package weak
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -17,4 +18,12 @@ func Password(password, address string) bool {
 	isPassword := func(name string) bool { return strings.EqualFold(name, password) }
 
 	return utf8.RuneCountInString(password) < MinLength || slices.ContainsFunc([]string{address, local, domain}, isPassword)
+}
+
+// Check returns an error that states the rule if [Password] is true.
+func Check(password, address string) error {
+	if Password(password, address) {
+		return fmt.Errorf("the password needs %d characters, and must not be the account's name", MinLength)
+	}
+	return nil
 }

@@ -36,7 +36,7 @@ const (
 	CauseReport    = "report" // a DMARC or TLS report that has been collected
 
 	// These say why a forward of the account's rules was skipped.
-	CauseRuleUnsent    = "rule-unsent"   // it would loop, or nobody takes the message
+	CauseRuleUnsent    = "rule-unsent"   // it would loop, nobody takes the message, or the account is disabled
 	CauseUnforwardable = "unforwardable" // a login link, for example; also for scripts
 
 	// These say why the verdict holds back a copy for another server.

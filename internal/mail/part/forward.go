@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 
+	"zombiezen.com/go/sqlite"
+
 	"trivet/internal/feature"
 	"trivet/storage"
 )
@@ -30,11 +32,15 @@ func SetForward(ctx context.Context, s *storage.Store, f storage.Forward) error 
 
 // CurrentForward returns the forward of an account. It has no targets if there is none.
 func CurrentForward(ctx context.Context, s *storage.Store, a storage.Account) (storage.Forward, error) {
-	rows, err := feature.Select("SELECT targets, keep FROM forward WHERE account_id = ?")(ctx, s, a)
+	rows, err := feature.Query(ctx, s, "SELECT targets, keep, local_only FROM forward WHERE account_id = ?",
+		func(st *sqlite.Stmt) storage.Forward {
+			return storage.Forward{Address: a.Address, Targets: strings.Fields(st.ColumnText(0)),
+				Keep: st.ColumnBool(1), LocalOnly: st.ColumnBool(2)}
+		}, a.ID)
 	if len(rows) == 0 {
 		return storage.Forward{}, err
 	}
-	return storage.Forward{Address: a.Address, Targets: strings.Fields(rows[0].Name), Keep: rows[0].Detail != "0"}, err
+	return rows[0], err
 }
 
 // SuspendedForward returns the targets of the forward that a lock-out has switched off, or "".
@@ -49,7 +55,7 @@ func listForward(ctx context.Context, s *storage.Store, a storage.Account) ([]fe
 		return nil, err
 	}
 	if len(f.Targets) > 0 {
-		return []feature.Item{{Name: strings.Join(f.Targets, ", "), Forwards: true}}, nil
+		return []feature.Item{{Name: strings.Join(f.Targets, ", "), Forwards: true, Targets: f.Targets, Exempt: !f.LocalOnly, Value: f}}, nil
 	}
 
 	targets, err := SuspendedForward(ctx, s, a.ID)

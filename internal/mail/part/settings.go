@@ -27,14 +27,17 @@ func listRules(ctx context.Context, s *storage.Store, a storage.Account) (items 
 	folders, foldersErr := s.Mailboxes(ctx, a.ID)
 	for i, r := range rules {
 		saved := savedRule{r, map[int64]string{}}
-		var actions []string
+		var actions, targets []string
 		for _, action := range r.Then {
 			actions = append(actions, strings.TrimSpace(string(action.Do)+" "+action.Value))
+			if action.Do == rule.Forward {
+				targets = append(targets, action.Value)
+			}
 			saved.Folders[action.Mailbox] = findFolder(folders, action.Mailbox, "").Name
 		}
 		items = append(items, feature.Item{Name: cmp.Or(r.Name, "#"+strconv.Itoa(i+1)),
 			Detail: strings.Join(actions, ", "), Content: behaviour(r), Value: saved,
-			Forwards: r.Does(rule.Forward), Suspended: r.Disabled})
+			Forwards: len(targets) > 0, Targets: targets, Suspended: r.Disabled})
 	}
 	return items, cmp.Or(err, foldersErr)
 }

@@ -107,7 +107,7 @@ func (r *router) askGroup(ctx context.Context, g storage.Group, way route.Route)
 		return nil, err
 	case !allowed:
 		return errNotGroupSender, nil
-	case len(accounts)+len(g.Accounts)+len(g.Remote) == 0:
+	case len(accounts)+len(g.Accounts)+len(g.Remote) == 0 && !way.Skips():
 		return errNoUser, nil
 	}
 	return nil, nil

@@ -79,7 +79,7 @@ func (f *filterRun) withinHourlyLimit(ctx context.Context, account int64, a siev
 }
 
 // addRedirect adds the copies for a redirect of the copy from, and reports whether anybody gets the
-// message that way. If not, the account must keep it.
+// message that way, and no outside address is skipped. If not, the account must keep it.
 func (f *filterRun) addRedirect(
 	ctx context.Context, from *messageCopy, account int64, a sieve.Action,
 ) (sent bool, _ error) {
@@ -133,6 +133,10 @@ func (f *filterRun) addRedirect(
 		sent = sent || c.notice == nil && c.isTaken()
 	}
 
+	if slices.ContainsFunc(copies, func(c messageCopy) bool { return c.route.Skips() }) {
+		sent = false
+	}
+
 	if state.redirects == nil {
 		state.redirects = map[string]bool{}
 	}
@@ -183,7 +187,8 @@ func (f *filterRun) directReports(ctx context.Context, c, from *messageCopy, acc
 
 // redirect returns the copies for the nth target to which an account redirects the message. There
 // are none if the account has redirected it before: the account keeps the message, so ending the loop
-// loses nothing. n counts from 0, and gives the copy for each target its own id.
+// loses nothing. A disabled account reaches no outside address. n counts from 0, and gives the copy for each
+// target its own id.
 func (r *router) redirect(
 	ctx context.Context, accountID int64, target string, n int,
 ) ([]messageCopy, error) {
@@ -209,6 +214,14 @@ func (r *router) redirect(
 	to, refusals, err := r.admit(ctx, to)
 	if err != nil {
 		return nil, err
+	}
+
+	switch {
+	case !account.Disabled:
+	case to.Local:
+		to = to.WithoutOutside()
+	case to.Shared == "":
+		return nil, nil
 	}
 
 	copies, err := r.redirectedCopies(ctx, account, target, to, n)

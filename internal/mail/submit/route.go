@@ -279,6 +279,11 @@ func groupsOf(recipients []Recipient) (groups []storage.Group, written map[strin
 			}
 			if written[g.Address] == nil {
 				groups = append(groups, g)
+			} else if len(g.Remote) > 0 { // the first may have come through a disabled account, without its outside members
+				i := slices.IndexFunc(groups, func(first storage.Group) bool { return first.Address == g.Address })
+				if len(g.Remote) > len(groups[i].Remote) {
+					groups[i] = g
+				}
 			}
 			written[g.Address] = append(written[g.Address], r.Path.String())
 		}

@@ -41,6 +41,7 @@ func (p Accounts) checks() []feature.Check {
 		{Topic: health.Account, Run: p.importedPasswords},
 		{Topic: health.Account, Run: p.cramHolders},
 		{Topic: health.Account, Run: p.loginsWithoutTLS, Slow: true},
+		{Topic: health.Account, Run: p.disabledForwarders, Slow: true},
 		{Topic: health.Setup, Run: check("capability-unknown", p.unknownCapabilities), Slow: true},
 	}
 }
@@ -75,6 +76,23 @@ func (p Accounts) importedPasswords(ctx context.Context) []health.Finding {
 		f.Found = health.Say("imported-passwords-hiding", health.Listed(holders))
 	default:
 		f.Found = health.Say("imported-passwords-found", health.Listed(holders))
+	}
+	return []health.Finding{f}
+}
+
+// disabledForwarders names the disabled accounts whose mail goes outside. An administrator may have chosen that, so
+// it is no warning.
+func (p Accounts) disabledForwarders(ctx context.Context) []health.Finding {
+	f := health.Finding{Check: health.Say("disabled-forwards"), Status: health.OK}
+
+	names, err := DisabledForwarders(ctx, p.Store)
+	switch {
+	case err != nil:
+		f.Status, f.Unknown, f.Found = health.Warn, true, web.Verbatim(err.Error())
+	case len(names) == 0:
+		return nil
+	default:
+		f.Found = health.Say("disabled-forwards-found", health.Listed(names))
 	}
 	return []health.Finding{f}
 }

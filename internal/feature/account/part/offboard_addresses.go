@@ -62,7 +62,7 @@ func (p Accounts) anyLoggedIn(ctx context.Context, addresses []string) (bool, er
 			return false, err
 		}
 
-		summaries, err := Summarize(ctx, p.Store, []storage.Account{a}, Columns{Logins: true})
+		summaries, err := Summarize(ctx, p.Store, []storage.Account{a})
 		if err != nil {
 			return false, err
 		}

@@ -50,6 +50,7 @@ type Entry struct {
 	Partial   bool            `json:"partial,omitempty"`
 	Forwards  bool            `json:"forwards,omitempty"`
 	Suspended bool            `json:"suspended,omitempty"`
+	LocalOnly bool            `json:"local_only,omitempty"` // it passes nothing outside, because the account is disabled
 	Scope     string          `json:"scope,omitempty"`
 	Departs   bool            `json:"departs,omitempty"` // a departure can end it or hand it over
 
@@ -96,7 +97,7 @@ func entriesOf(ctx context.Context, s *storage.Store, a storage.Account, section
 				return nil, err
 			}
 			for _, item := range items {
-				all = append(all, newEntry(view, item))
+				all = append(all, newEntry(a, view, item))
 			}
 		}
 	}
@@ -104,9 +105,10 @@ func entriesOf(ctx context.Context, s *storage.Store, a storage.Account, section
 }
 
 // newEntry derives the ID from the content, so that an outdated ID removes nothing else.
-func newEntry(v feature.View, item feature.Item) Entry {
+func newEntry(a storage.Account, v feature.View, item feature.Item) Entry {
 	e := Entry{Section: v.Section, Kind: v.Kind, Name: item.Name, Detail: item.Detail, Partial: item.Partial,
-		Forwards: item.Forwards, Suspended: item.Suspended, Scope: item.Scope, Departs: v.Leave != nil, view: v, item: item}
+		Forwards: item.Forwards, Suspended: item.Suspended, Scope: item.Scope, Departs: v.Leave != nil,
+		LocalOnly: a.Disabled && item.Forwards && !item.Suspended && !item.Exempt, view: v, item: item}
 
 	if v.Remove != nil {
 		row, _ := item.Value.(int64) // tells namesakes apart
@@ -116,15 +118,9 @@ func newEntry(v feature.View, item feature.Item) Entry {
 	return e
 }
 
-// Forwarding returns those entries that pass mail to others now.
-func Forwarding(entries []Entry) []Entry {
-	return slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !e.Forwards || e.Suspended })
-}
-
 // Columns chooses what the operation account.list adds to each account.
 type Columns struct {
-	Logins     bool `json:"logins,omitempty"`
-	Forwarding bool `json:"forwarding,omitempty"`
+	Logins bool `json:"logins,omitempty"`
 }
 
 // Summary is an account in a list.
@@ -132,11 +128,10 @@ type Summary struct {
 	storage.Account
 	LastLogin    time.Time `json:"last_login,omitzero"` // as far as the journal goes back
 	SecondFactor bool      `json:"second_factor"`
-	Forwarding   []Entry   `json:"forwarding,omitempty"`
 }
 
 // Summarize adds columns to a list of accounts.
-func Summarize(ctx context.Context, s *storage.Store, accounts []storage.Account, wanted Columns) (all []Summary, _ error) {
+func Summarize(ctx context.Context, s *storage.Store, accounts []storage.Account) (all []Summary, _ error) {
 	const logins = `SELECT (SELECT at FROM journal WHERE account_id = ?1 AND kind = ?2 AND outcome = 'success'
 		ORDER BY id DESC LIMIT 1), EXISTS (SELECT 1 FROM second_factor WHERE account_id = ?1)`
 
@@ -146,14 +141,6 @@ func Summarize(ctx context.Context, s *storage.Store, accounts []storage.Account
 		}, a.ID, int64(storage.JournalLogin))
 		if err != nil {
 			return nil, err
-		}
-
-		if wanted.Forwarding {
-			entries, err := entriesOf(ctx, s, a, feature.Delivery)
-			if err != nil {
-				return nil, err
-			}
-			rows[0].Forwarding = Forwarding(entries)
 		}
 		all = append(all, rows[0])
 	}

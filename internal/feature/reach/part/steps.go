@@ -64,6 +64,10 @@ func (d *description) addStep(ctx context.Context, s route.Step) error {
 		d.visible.Remote = append(d.visible.Remote, s.Remote...)
 	}
 
+	if len(s.Skipped) > 0 {
+		d.add(route.PreviewStep{Address: s.Address, Kind: "suspended", To: s.Skipped})
+	}
+
 	d.addGroupRules(s)
 	if err := d.addJunk(ctx, s); err != nil || !s.Keeps {
 		return err

@@ -44,9 +44,10 @@ func findings(ctx context.Context, store *storage.Store) (all []health.Finding) 
 
 var accountData = feature.Declare(
 	feature.Data{
-		Kind:      "sieve-script",
-		Tables:    "sieve_script",
-		Views:     []feature.View{{Section: feature.Delivery, List: listActive, Remove: deactivateScript}},
+		Kind:   "sieve-script",
+		Tables: "sieve_script",
+		Views: []feature.View{{Section: feature.Delivery, List: listActive, Remove: deactivateScript,
+			Forwarders: "SELECT account_id FROM sieve_script WHERE active"}},
 		Lock:      suspendScript,
 		Removal:   feature.Undoable,
 		Departure: feature.Stays,
@@ -89,7 +90,7 @@ func listActive(ctx context.Context, s *storage.Store, a storage.Account) ([]fea
 	}
 
 	recipients, err := s.Sieve.Recipients(ctx, a.ID)
-	active[0].Detail = strings.Join(recipients, ", ")
+	active[0].Detail, active[0].Targets = strings.Join(recipients, ", "), recipients
 	return active, cmp.Or(listErr, err)
 }
 
