@@ -159,10 +159,10 @@ func (p publication) waitOf(r Record) (wait web.Phrase) {
 	name, purpose := hostName(r.Name), purposeOf(r.plain())
 	isSPF := purpose == purposeSPF && name == p.Domain
 	isSTS := purpose == purposeSTS || name == "mta-sts."+p.Domain
-	hasMail := p.Shared != nil || len(p.Gateways) > 0 || len(p.today.mx) > 0
+	mayHaveMail := p.Shared != nil || len(p.Gateways) > 0 || len(p.today.mx) > 0 || p.today.mxUnknown && !p.today.unasked
 
 	switch {
-	case p.today.err != nil && hasMail && (isSPF || purpose == purposeMX || purpose == purposeDMARC):
+	case p.today.err != nil && mayHaveMail && (isSPF || purpose == purposeMX || purpose == purposeDMARC):
 		return reason("unread")
 	case purpose == purposeMX:
 		return p.waitOfMX()

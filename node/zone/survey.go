@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"trivet/dns"
 	"trivet/internal/node/publicdns"
 	"trivet/node/cluster"
 	"trivet/node/internal/dnsprovider"
@@ -31,6 +32,7 @@ type survey struct {
 	mxUnknown       bool
 	spf, dmarc, sts []string
 	err             error // of a lookup
+	unasked         bool  // the node has no resolver
 
 	// forbidden has the nodes and MX hosts that the MTA-STS policy of another server excludes.
 	forbidden []string
@@ -50,6 +52,7 @@ func (z *Zones) advice(ctx context.Context, name string) (publication, error) {
 
 	public := publicdns.New(z.Replica, resolver)
 	today := z.survey(ctx, public, p.Domain)
+	today.unasked = z.Settings.Resolver == dns.Off
 	z.readForeignPolicy(ctx, public, p, &today)
 	p.adapt(ctx, resolver, today)
 	return p, nil
