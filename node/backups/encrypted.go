@@ -6,9 +6,13 @@ import (
 	"fmt"
 	"strings"
 
+	"zombiezen.com/go/sqlite"
+	"zombiezen.com/go/sqlite/sqlitex"
+
 	"trivet/backup"
 	"trivet/internal/feature/encryption"
 	"trivet/node/config"
+	"trivet/node/datadir"
 )
 
 // This file has the refusals that keep encrypted data encrypted. --plain overrules each.
@@ -71,4 +75,29 @@ func (p *Part) refusePlain(notes []byte) error {
 		return errPlainPart
 	}
 	return nil
+}
+
+// RefuseEncrypting fails if encrypting a stopped node would stop its scheduled backups.
+func RefuseEncrypting(dir datadir.Dir) error {
+	s, err := stoppedSchedule(dir)
+	if err != nil || s.Where == "" || len(s.Recipients) > 0 || s.Plain {
+		return nil // a damaged state is converted as it is
+	}
+	return fmt.Errorf("nothing was converted, because the scheduled backups to %s are not encrypted, and would stop; "+
+		"start the node, and run 'trivet backup schedule' with --recipient and a key from 'trivet backup key', or with --plain", s.Where)
+}
+
+// stoppedSchedule reads the schedule of a plain node. It opens no store, which would migrate the files.
+func stoppedSchedule(dir datadir.Dir) (s Schedule, _ error) {
+	c, err := sqlite.OpenConn(dir.Path("state/mail.db"), sqlite.OpenReadOnly)
+	if err != nil {
+		return s, err
+	}
+	defer c.Close()
+
+	err = sqlitex.ExecuteTransient(c, "SELECT value FROM setting WHERE name = ?", &sqlitex.ExecOptions{
+		Args:       []any{settingBackupSchedule},
+		ResultFunc: func(st *sqlite.Stmt) error { return json.NewDecoder(st.ColumnReader(0)).Decode(&s) },
+	})
+	return s, err
 }

@@ -136,13 +136,8 @@ func (s *Scheduler) judgePlace(ctx context.Context) []health.Finding {
 		return nil // other checks report an unreadable state
 	}
 
-	var found health.Phrase
-	switch data := realPath(string(s.Dir)); {
-	case datadir.Within(realPath(where), data):
-		found = health.Say("backup-place-data", where)
-	case container.InMemory(where) && !container.InMemory(data): // a node in memory is only a trial
-		found = health.Say("backup-place-memory", where)
-	default:
+	found, fragile := s.fragility(where)
+	if !fragile {
 		return nil
 	}
 	return identified(finding(health.Warn, found, health.Say("backup-place-advice")), health.Say("backup-place"))
@@ -153,4 +148,15 @@ func realPath(path string) string {
 	absolute, _ := filepath.Abs(path)
 	resolved, _ := filepath.EvalSymlinks(absolute)
 	return cmp.Or(resolved, absolute, path)
+}
+
+// fragility says why backups in a directory would not outlast the data.
+func (s *Scheduler) fragility(where string) (_ health.Phrase, fragile bool) {
+	switch data := realPath(string(s.Dir)); {
+	case datadir.Within(realPath(where), data):
+		return health.Say("backup-place-data", where), true
+	case container.InMemory(where) && !container.InMemory(data): // a node in memory is only a trial
+		return health.Say("backup-place-memory", where), true
+	}
+	return health.Phrase{}, false
 }

@@ -332,6 +332,12 @@ func (s *Scheduler) prepare(ctx context.Context, in *Plan, before Schedule) (Tri
 		return Trial{}, err
 	}
 
+	if filepath.IsAbs(in.Where) && in.Where != before.Where {
+		if why, fragile := s.fragility(in.Where); fragile {
+			return Trial{}, control.Invalid("schedule backups", "%v; choose another disk or a bucket", why)
+		}
+	}
+
 	in.VerifyDays = cmp.Or(in.VerifyDays, before.VerifyDays) // the form lacks it
 	if in.Access == (backup.Access{}) && in.Where == before.Where {
 		in.Access = before.Access // credentials are never displayed, so the caller cannot resend them

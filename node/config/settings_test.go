@@ -14,8 +14,8 @@ import (
 
 func TestEverySettingIsAKey(t *testing.T) {
 	var s Settings
-	// Queue, sqlGiven and policyGiven are not settings themselves.
-	fields := reflect.TypeFor[Settings]().NumField() - 3 +
+	// Queue, sqlGiven, policyGiven and fromVariables are not settings themselves.
+	fields := reflect.TypeFor[Settings]().NumField() - 4 +
 		reflect.TypeFor[QueueSettings]().NumField()
 	if keys := len(s.Keys()); keys != fields {
 		t.Errorf("%d keys for %d settings", keys, fields)

@@ -84,7 +84,7 @@ func TestSiteFiles(t *testing.T) {
 	os.Symlink("index.html", wrong+"/link.html")
 	harness.SiteRefused(n, "link.html", "site", "deploy", "club", wrong)
 	v.Get("/").Is(200, "two")
-	n.Command("", "site", "rollback", "club")
+	n.Command("", "site", "rollback", "club", "--keep-closed=false") // it serves inner.png again
 	v.Get("/").Is(200, "one")
 	harness.SiteRefused(n, "no earlier", "site", "rollback", "club")
 	n.Stop()

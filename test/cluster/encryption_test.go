@@ -89,35 +89,42 @@ func TestBackupsOfEncryptedNode(t *testing.T) {
 	n.Run("restore "+sealed+" --identity "+identity+" --account ann@"+domain, "Restored")
 	n.Has(string(n.Command("", "sql", "-d", "again", "-c", "SELECT v FROM t")), "the-row")
 	n.Stop()
-	for _, flags := range []string{"", " --encryption-key-file " + harness.NewKeyFile(t)} {
+	for _, flags := range []string{" --plain", " --encryption-key-file " + harness.NewKeyFile(t)} {
 		restored := harness.Office{Node: &harness.Node{T: t, Data: t.TempDir(), Listen: n.Listen}}
 		restored.Run("restore " + sealed + " --identity " + identity + flags)
 		restored.Start()
 		restored.Has(restored.SQL("ann@"+domain, "SELECT subject FROM message"), "the-subject")
 		restored.Stop()
-		if flags != "" {
+		if flags != " --plain" {
 			noFileHas(t, restored.Data, "the-row")
 		}
 	}
 }
 
-// A schedule from before the conversion has not been told to write plain backups.
-func TestConvertedNodeStopsPlainBackups(t *testing.T) {
+func TestConversionDoesNotStopBackups(t *testing.T) {
 	t.Parallel()
 	n, dir := harness.Office{Node: harness.NewNode(t)}, t.TempDir()
-	n.Run("backup schedule " + dir + " --continuous")
-	n.Until("backup status", `"placed":{"where":"`+dir)
+	enable := "encryption enable --encryption-key-file " + harness.NewKeyFile(t)
+	n.Run("backup schedule " + dir)
 	n.Stop()
-	n.Run("encryption enable --encryption-key-file " + harness.NewKeyFile(t))
-	before := harness.DiskUse(dir + "/log")
-	ahead := n.WithClock() // starts it
-	n.Mail(harness.Stranger, "later", "admin@"+domain)
-	ahead("25h")
-	n.Until("backup status", "this node is encrypted")
-	n.Has(doctor(n), "encrypted nodes make no backups to "+dir)
-	if after := harness.DiskUse(dir + "/log"); after != before {
-		t.Errorf("the shipped log has gone from %d to %d bytes", before, after)
-	}
+	n.Refuses(enable, "are not encrypted, and would stop")
+	n.Run("encryption status", `"off"`)
+
+	n.Start()
+	n.Run("backup schedule --plain")
+	n.Stop()
+	n.Run(enable)
+	n.Start()
+	n.Has(doctor(n), "!make no backups")
+}
+
+// The plain node's schedule has not been told to write plain backups of the encrypted one.
+func TestMixedClusterNamesPlainSchedule(t *testing.T) {
+	t.Parallel()
+	c := harness.StartCluster(t, 2, harness.ClusterOptions{Encrypted: func(i int) bool { return i == 1 }})
+	n, dir := harness.Office{Node: c.Nodes[1]}, t.TempDir()
+	harness.Office{Node: c.Nodes[0]}.Run("backup schedule " + dir)
+	n.Wait("the finding", func() bool { return strings.Contains(doctor(n), "encrypted nodes make no backups to "+dir) })
 }
 
 // A conversion that has done the files but not the log keeps the node from starting.

@@ -24,10 +24,11 @@ func TestPlainNodeJoinsAnEncryptedCluster(t *testing.T) {
 	join := "cluster join " + n.Value(n.Run("cluster invite"), "token") + " --listen " + other.ListenFlag()
 
 	n.Run("encryption require --nodes")
-	other.Refuses(join, "requires encrypted nodes")
+	other.Refuses(join+" --plain", "requires encrypted nodes")
 
 	n.Run("encryption require --nodes=false")
-	other.Run(join, "this node is not")
+	other.Refuses(join, "this node is not")
+	other.Run(join + " --plain")
 	other.Run("encryption enable --encryption-key-file " + harness.NewKeyFile(t))
 	other.Start()
 	other.Has(doctor(other), "!not encrypted")

@@ -118,7 +118,7 @@ func (s *deployment) isShipped() bool {
 func (s *deployment) tryRestore() {
 	spare := harness.Office{Node: &harness.Node{T: s.t, Data: s.t.TempDir()}}
 	var restored backup.Point
-	spare.Must(json.Unmarshal([]byte(spare.Run("restore "+s.disk+" --test --identity "+s.identity)), &restored))
+	spare.Must(json.Unmarshal([]byte(spare.Run("restore "+s.disk+" --test --plain --identity "+s.identity)), &restored))
 	spare.Must(os.RemoveAll(spare.Data))
 
 	if restored.Index < s.applied {

@@ -115,6 +115,8 @@ func (w *accessWorld) file(text string) string {
 func (w *accessWorld) command(c *accessChange, args ...string) {
 	if c.keepsClosed {
 		args = append(args, "--keep-closed")
+	} else if args[0] == "site" {
+		args = append(args, "--keep-closed=false")
 	}
 	c.name, c.result = strings.Join(args, " "), string(w.Plain(args...))
 }

@@ -147,7 +147,12 @@ func (c *Cluster) Join(n *Node, invite ...string) {
 	if err := json.Unmarshal(c.Nodes[0].Command("", append([]string{"cluster", "invite"}, invite...)...), &invitation); err != nil || invitation.Token == "" {
 		c.T.Fatalf("cluster invite gives no token: %v", err)
 	}
-	n.Command("", append([]string{"cluster", "join", invitation.Token}, n.setupFlags()...)...)
+
+	args := append([]string{"cluster", "join", invitation.Token}, n.setupFlags()...)
+	if c.Options.Encrypted != nil && n.KeyFile == "" {
+		args = append(args, "--plain")
+	}
+	n.Command("", args...)
 }
 
 func (n *Node) Status() (ClusterStatus, error) {

@@ -14,6 +14,7 @@ import (
 	"trivet/cmd/trivet/cli"
 	"trivet/internal/feature/encryption"
 	"trivet/internal/feature/encryption/part"
+	"trivet/node/backups"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/replica"
@@ -67,7 +68,7 @@ func (c commands) enableCommand() *cobra.Command {
 	cmd := cli.Command("enable", "Encrypt the files of this stopped node; repeat it after an interruption", 0, 0, nil)
 	AddKeyFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		done, source, err := c.convert(cmd, encryption.Conversion.Enable)
+		done, source, err := c.convert(cmd, c.enable)
 		if err == nil {
 			err = saveSource(c.Dir, source.Lasting())
 		}
@@ -77,18 +78,32 @@ func (c commands) enableCommand() *cobra.Command {
 		warnOfKey(c.Invocation, source)
 		return c.Print(done, func(w io.Writer) {
 			convertedText(w, done)
-			fmt.Fprintf(w, "\nFreed blocks of the disk still have plain data. Scheduled backups need --recipient or --plain now.\n"+
-				"Start the node, and check both it and the backups with: trivet doctor%s\n", c.Dir.Flag())
+			fmt.Fprintf(w, "\nFreed blocks of the disk still have plain data.\n"+
+				"Start the node, and check it with: trivet doctor%s\n", c.Dir.Flag())
 		})
 	}
 	return cmd
+}
+
+// enable converts a node, unless that would stop its backups. An interrupted conversion goes on.
+func (c commands) enable(ctx context.Context, conversion encryption.Conversion) (encryption.Converted, error) {
+	if state, _ := encryption.StateOf(string(c.Dir)); state == encryption.Off { // the conversion reports an error
+		if err := backups.RefuseEncrypting(c.Dir); err != nil {
+			return encryption.Converted{}, err
+		}
+	}
+	return conversion.Enable(ctx)
+}
+
+func disable(ctx context.Context, conversion encryption.Conversion) (encryption.Converted, error) {
+	return conversion.Disable(ctx)
 }
 
 func (c commands) disableCommand() *cobra.Command {
 	cmd := cli.Command("disable", "Decrypt the files of this stopped node; repeat it after an interruption", 0, 0, nil)
 	AddKeyFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		done, _, err := c.convert(cmd, encryption.Conversion.Disable)
+		done, _, err := c.convert(cmd, disable)
 		if err == nil {
 			err = saveSource(c.Dir, encryption.Source{})
 		}
@@ -112,7 +127,7 @@ func convertedText(w io.Writer, done encryption.Converted) {
 
 // convert locks the node and runs a conversion.
 func (c commands) convert(
-	cmd *cobra.Command, run func(encryption.Conversion, context.Context) (encryption.Converted, error),
+	cmd *cobra.Command, run func(context.Context, encryption.Conversion) (encryption.Converted, error),
 ) (done encryption.Converted, source encryption.Source, err error) {
 	s, err := settingsOf(c.Dir, cmd)
 	if err != nil {
@@ -131,7 +146,7 @@ func (c commands) convert(
 		return cfg
 	}
 	source = sourceIn(s)
-	done, err = run(encryption.Conversion{
+	done, err = run(cmd.Context(), encryption.Conversion{
 		Dir:      string(c.Dir),
 		Source:   source,
 		Progress: func(done, of int64) { bar.Reach("converting files, MiB", int(done>>20), int(of>>20)) },
@@ -146,7 +161,7 @@ func (c commands) convert(
 			}
 			return err
 		},
-	}, cmd.Context())
+	})
 	return done, source, err
 }
 
