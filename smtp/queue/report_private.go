@@ -3,8 +3,11 @@ package queue
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/mail/envelope"
 	"trivet/storage"
 )
@@ -34,8 +37,7 @@ func (rp *reporter) asWritten(ctx context.Context, m storage.QueueMessage,
 
 // writtenAddress returns the address for which a message was forwarded to r, or "".
 func (rp *reporter) writtenAddress(ctx context.Context, m storage.QueueMessage, r storage.QueueRecipient) (string, error) {
-	_, original, _ := strings.Cut(r.Original, ";")
-	original = decodeXtext(original)
+	original := originalAddress(r.Original)
 	switch {
 	case original == "" && isPassedOn(m) && envelope.IsRewritten(m.Sender):
 		return m.Custody.For, nil
@@ -51,6 +53,25 @@ func (rp *reporter) writtenAddress(ctx context.Context, m storage.QueueMessage, 
 		return "", err
 	}
 	return "", nil
+}
+
+// unicodeEscape matches a character in an address of the type utf-8 (RFC 6533 section 3).
+var unicodeEscape = lazyregexp.New(`\\x\{[0-9A-F]{2,6}\}`)
+
+// originalAddress returns the address in a value of ORCPT.
+func originalAddress(value string) string {
+	kind, address, _ := strings.Cut(value, ";")
+	if !strings.EqualFold(kind, "utf-8") {
+		return decodeXtext(address)
+	}
+
+	return unicodeEscape.ReplaceAllStringFunc(address, func(escape string) string {
+		r, _ := strconv.ParseInt(escape[len(`\x{`):len(escape)-1], 16, 32) // the pattern has checked it
+		if unicode.IsControl(rune(r)) {
+			return escape // a client's line break must not get into a report
+		}
+		return string(rune(r))
+	})
 }
 
 // withoutNames replaces the words of a reply that contain an address, one of its parts, or the name of a host.

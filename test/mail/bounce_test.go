@@ -78,6 +78,15 @@ func TestBouncesOfForwards(t *testing.T) {
 			}
 		}
 	})
+	n.Step("colleague writes in UTF-8", func(t *testing.T) {
+		const dan, to = "dan@one.example", "bob+café@one.example"
+		if _, err := n.Submit(dan, harness.PlainMessage(dan, "bob@one.example", "accented"), [2]string{}, to); err != nil {
+			t.Fatal(err)
+		}
+		if got := n.Arrives(dan, "accented"); strings.Contains(got, "far.example") || !strings.Contains(got, "bob+caf") {
+			t.Errorf("got a bounce that names the target, want one about %s:\n%s", to, got)
+		}
+	})
 	n.Step("expired address", func(t *testing.T) {
 		n.Command("", "alias", "add", "slow@one.example", "busy@far.example")
 		n.MustReceive(bea, "slow@one.example", "held", "")

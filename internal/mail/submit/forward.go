@@ -3,6 +3,7 @@ package submit
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -117,13 +118,31 @@ func (r *router) forward(ctx context.Context, to Recipient, targets []string) ([
 
 // withOriginal makes reports call some queue entries by the address that the sender wrote.
 func withOriginal(entries []storage.OutboundRecipient, written string) []storage.OutboundRecipient {
-	original := "rfc822;" + xtextEscapes.Replace(written)
-	if strings.Contains(written, "@") && textutil.IsASCII(written) && len(original) <= storage.MaxOriginal {
+	original := originalRecipient(written)
+	if strings.Contains(written, "@") && len(original) <= storage.MaxOriginal {
 		for i := range entries {
 			entries[i].Original = original
 		}
 	}
 	return entries
+}
+
+// originalRecipient returns the value of ORCPT for an address. One that is not ASCII gets the escapes of
+// RFC 6533 section 3.
+func originalRecipient(address string) string {
+	if textutil.IsASCII(address) {
+		return "rfc822;" + xtextEscapes.Replace(address)
+	}
+
+	original := []byte("utf-8;")
+	for _, r := range address {
+		if r > '~' || strings.ContainsRune(` +=\`, r) {
+			original = fmt.Appendf(original, `\x{%X}`, r)
+		} else {
+			original = append(original, byte(r))
+		}
+	}
+	return string(original)
 }
 
 // xtextEscapes encodes an address in ASCII (RFC 3461 section 4).
