@@ -11,6 +11,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/pelletier/go-toml/v2"
+
+	"trivet/internal/base/tomlflag"
 )
 
 // MaxBytes is the size limit of a rules file.
@@ -29,7 +31,7 @@ func Decode(text []byte, v any) error {
 	}
 	if wrong, ok := errors.AsType[*toml.DecodeError](err); ok {
 		line, _ := wrong.Position()
-		return fmt.Errorf("line %d: %s", line, strings.TrimPrefix(wrong.Error(), "toml: "))
+		return fmt.Errorf("line %d: %s", line, strings.TrimPrefix(tomlflag.Describe(wrong, text), "toml: "))
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"trivet/internal/base/opening"
+	"trivet/internal/base/tomlflag"
 	"trivet/internal/feature"
 	mailpart "trivet/internal/mail/part"
 	"trivet/node/config"
@@ -303,7 +304,7 @@ func (a *Applier) plan(ctx context.Context, text string) (Applied, error) {
 		return Applied{}, &storage.Error{
 			Op:   "apply settings",
 			Kind: storage.KindInvalid,
-			Err:  settingsProblem(err),
+			Err:  settingsProblem(err, text),
 			Hint: "see 'trivet settings export' for the valid sections and keys",
 		}
 	}
@@ -330,11 +331,11 @@ func (a *Applier) plan(ctx context.Context, text string) (Applied, error) {
 }
 
 // settingsProblem rewrites a TOML error to show its position in the document.
-func settingsProblem(err error) error {
+func settingsProblem(err error, text string) error {
 	switch e := err.(type) {
 	case *toml.DecodeError:
 		row, column := e.Position()
-		what, _, field := strings.Cut(e.Error(), " into struct field") // drop the Go field name
+		what, _, field := strings.Cut(tomlflag.Describe(e, []byte(text)), " into struct field") // drop the Go field name
 		if field {
 			what += " into " + strings.Join(e.Key(), ".")
 		}

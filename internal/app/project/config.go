@@ -14,6 +14,8 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/tailscale/hujson"
+
+	"trivet/internal/base/tomlflag"
 )
 
 const (
@@ -93,7 +95,7 @@ func fromTOML(text []byte) ([]byte, error) {
 	err := toml.Unmarshal(text, &value)
 	if failure, is := errors.AsType[*toml.DecodeError](err); is {
 		line, column := failure.Position()
-		err = fmt.Errorf("line %d, column %d: %w", line, column, err)
+		err = fmt.Errorf("line %d, column %d: %s", line, column, tomlflag.Describe(err, text))
 	}
 	if err != nil {
 		return nil, err
