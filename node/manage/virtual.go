@@ -40,7 +40,7 @@ type (
 	}
 	AddressChange struct {
 		Line    int      `json:"line"`
-		Kind    string   `json:"kind" help:"domain, alias-domain, alias, forward or catch-all"`
+		Kind    string   `json:"kind" help:"domain, alias-domain, alias, group, forward or catch-all"`
 		Name    string   `json:"name"`
 		Targets []string `json:"targets"`
 	}
@@ -51,8 +51,9 @@ type virtualEntry struct {
 	AddressChange
 	problem error
 	changes bool
-	dead    []string // why each target that is left out cannot get mail
-	piped   bool     // a program or a file is among those
+	dead    []string             // why each target that is left out cannot get mail
+	piped   bool                 // a program or a file is among those
+	senders storage.GroupSenders // unless anyone, the alias is made as a group
 }
 
 // virtualImport takes a table over. Its maps follow the changes, so a dry run decides as a real one does.
@@ -108,7 +109,11 @@ func (out *AliasesImported) add(e *virtualEntry) {
 		name(e.problem)
 		return
 	case e.changes:
-		out.Changes = append(out.Changes, e.AddressChange)
+		change := e.AddressChange
+		if e.senders != storage.SendersAnyone {
+			change.Kind = "group"
+		}
+		out.Changes = append(out.Changes, change)
 	default:
 		out.Unchanged++
 	}
@@ -155,7 +160,11 @@ func (v *virtualImport) classify(written []virtual.Entry) (entries []*virtualEnt
 		e := &virtualEntry{AddressChange: AddressChange{Line: w.Line, Name: w.Key, Targets: []string{}}}
 		entries = append(entries, e)
 
-		if e.problem = v.read(e, w); e.problem == nil && first[e.Name] != 0 {
+		e.dropComment(&w)
+		if e.problem = v.read(e, w); e.problem == nil {
+			e.problem = e.setSenders(w.Senders)
+		}
+		if e.problem == nil && first[e.Name] != 0 {
 			e.problem = fmt.Errorf("line %d has it too, and Postfix uses only that one", first[e.Name])
 		}
 		if e.problem != nil {
@@ -263,10 +272,12 @@ func (v *virtualImport) plan(ctx context.Context, e *virtualEntry) (write func()
 	if err := v.checkTargets(ctx, e); err != nil {
 		return nil, err
 	}
-	switch e.Kind {
-	case "alias":
+	switch {
+	case e.senders != storage.SendersAnyone:
+		return v.planGroup(ctx, e)
+	case e.Kind == "alias":
 		return v.planAlias(ctx, e)
-	case "forward":
+	case e.Kind == "forward":
 		return v.planForward(ctx, e)
 	}
 	return v.planCatchAll(ctx, domain, e.Targets)
@@ -315,6 +326,32 @@ func (v *virtualImport) planAlias(ctx context.Context, e *virtualEntry) (func() 
 	}
 
 	return func() error { _, err := store(ctx, e.Name, e.Targets); return err }, nil
+}
+
+// planGroup keeps an alias closed that the old server refused to strangers.
+func (v *virtualImport) planGroup(ctx context.Context, e *virtualEntry) (func() error, error) {
+	if v.aliases[e.Name] != nil {
+		return nil, errors.New("it is closed to strangers, but an open alias here; run 'trivet alias remove', and import the table again")
+	}
+	if !v.groups[e.Name] {
+		g := storage.Group{Address: e.Name, Owner: "postmaster@" + textutil.DomainOf(e.Name), Senders: e.senders, Members: e.Targets}
+		return func() error { return v.Store.CreateGroup(ctx, g) }, nil
+	}
+
+	g, err := v.Store.Group(ctx, e.Name)
+	switch {
+	case err != nil:
+		return nil, err
+	case g.Senders == storage.SendersAnyone:
+		return nil, errors.New("it is closed to strangers, but an open group here; change that with 'trivet group set --senders'")
+	case sameAddresses(g.Members, e.Targets):
+		return nil, nil
+	case !v.completes(e.Name, g.Members, e.Targets):
+		return nil, fmt.Errorf("it has the members %s here; change that with 'trivet group set'", strings.Join(g.Members, ", "))
+	}
+
+	g.Members = e.Targets
+	return func() error { return v.Store.SetGroup(ctx, g) }, nil
 }
 
 // isDefault reports whether an alias is a postmaster@ or abuse@ that still leads to an administrator.

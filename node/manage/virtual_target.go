@@ -9,6 +9,7 @@ import (
 
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/machine"
+	"trivet/internal/mail/virtual"
 	"trivet/storage/directory"
 )
 
@@ -22,6 +23,26 @@ func (e *virtualEntry) setTargets(local string, written []string) {
 	if strings.HasPrefix(written[0], "@") {
 		e.Targets[0] = local + written[0]
 	}
+}
+
+// dropComment leaves out the words from a # on, as in "sales: bob # was ann", and says so.
+func (e *virtualEntry) dropComment(w *virtual.Entry) {
+	if i := slices.IndexFunc(w.Targets, func(word string) bool { return word[0] == '#' }); i >= 0 {
+		e.dead = append(e.dead, fmt.Sprintf("%.80q is left out as a comment, though Postfix takes the words after a # for targets; "+
+			"move it to a line of its own", strings.Join(w.Targets[i:], " ")))
+		w.Targets = w.Targets[:i]
+	}
+}
+
+// setSenders takes the rule of a closed address, if there is one.
+func (e *virtualEntry) setSenders(written string) error {
+	switch {
+	case written == "":
+		return nil
+	case e.Kind != "alias":
+		return errors.New("only an alias can be closed to strangers, as a group; take out the word senders=")
+	}
+	return e.senders.UnmarshalText([]byte(written))
 }
 
 // checkTargets replaces the written targets by the addresses that they mean here. It leaves out those that cannot get

@@ -16,12 +16,17 @@ type panel struct {
 	aliases string // Postfix's query for '%s'
 	// alone says that Dovecot's container has no Postfix.
 	alone bool
+	notes []string // of the panel's own rules
 }
 
 const (
-	panelMailbox = `CREATE TABLE mailbox AS SELECT address username, hash password, active, '' name, '' kind FROM person;
+	panelMailbox = `CREATE TABLE mailbox AS SELECT address username, hash password, active, '' name, '' kind, '{}' attributes FROM person;
 		CREATE TABLE alias_domain AS SELECT domain alias_domain, target target_domain, 1 active FROM twin;`
-	panelAlias = `CREATE TABLE alias AS SELECT address, group_concat(target) goto, active FROM rule GROUP BY address;`
+	panelAlias   = `CREATE TABLE alias AS SELECT address, group_concat(target) goto, active, 0 internal FROM rule GROUP BY address;`
+	mailcowRules = `INSERT INTO alias VALUES ('staff@test.example', 'ann@test.example', 1, 1);
+		UPDATE mailbox SET attributes = '{"tls_enforce_in": "1", "tls_enforce_out": "0"}' WHERE username LIKE 'ann@%';
+		CREATE TABLE tfa AS SELECT 'bob@test.example' username, 1 active;
+		CREATE TABLE app_passwd AS SELECT 'cat@test.example' mailbox, 1 active;`
 	panelUsers = `SELECT username name, password, active FROM mailbox`
 	panelTwins = ` UNION SELECT '%u@' || target_domain FROM alias_domain WHERE alias_domain = '%d'`
 )
@@ -29,10 +34,13 @@ const (
 var panels = map[string]panel{
 	"PostfixAdmin": {tables: `INSERT INTO rule VALUES ('ann@test.example', 'ann#test.example@autoreply.test.example', 1);` + panelMailbox + panelAlias,
 		users: panelUsers, aliases: `SELECT goto FROM alias WHERE address = '%s' AND active` + panelTwins},
-	"mailcow": {tables: `INSERT INTO rule VALUES ('noreply@test.example', 'null@localhost', 1);` + panelMailbox + panelAlias,
+	"mailcow": {tables: `INSERT INTO rule VALUES ('noreply@test.example', 'null@localhost', 1);` + panelMailbox + panelAlias + mailcowRules,
+		notes: []string{"ann@test.example: enforced TLS", "bob@test.example: the second factor", "cat@test.example: the app passwords"},
 		users: panelUsers, aliases: `SELECT goto FROM alias WHERE address = '%s' AND active` + panelTwins, alone: true},
 	"iRedMail": {tables: `INSERT INTO person SELECT 'postmaster@test.example', hash, 1 FROM person LIMIT 1;` + panelMailbox +
-		`CREATE TABLE forwardings AS SELECT address, target forwarding, active FROM rule;`,
+		`CREATE TABLE forwardings AS SELECT address, target forwarding, active FROM rule;
+		INSERT INTO forwardings VALUES ('staff@test.example', 'ann@test.example', 1);
+		CREATE TABLE alias AS SELECT 'staff@test.example' address, 'domain' accesspolicy, 1 active;`,
 		users: panelUsers, aliases: `SELECT forwarding FROM forwardings WHERE address = '%s' AND active` + panelTwins},
 	"Mail-in-a-Box": {tables: `CREATE TABLE users AS SELECT address email, hash password FROM person WHERE active;
 		CREATE TABLE aliases AS SELECT address source, group_concat(target) destination FROM rule WHERE active GROUP BY address;
@@ -104,7 +112,7 @@ func testSwitchFromSQL(t *testing.T, name string, from panel) {
 
 	old.write("query.sql", harness.ReadSwitchGuide(t, "../..").Query(name))
 	const writeTable = "ssh old 'sqlite3 -tabs panel.db <query.sql' >table\n"
-	p.run(writeTable+collect, "team@test.example: the target left@test.example, which gets no mail")
+	p.run(writeTable+collect, append(from.notes, "team@test.example: the target left@test.example, which gets no mail")...)
 	p.next("old master")
 
 	accounts := p.take("account import")
@@ -136,7 +144,8 @@ func testSwitchFromSQL(t *testing.T, name string, from panel) {
 	ann.Want("STATUS INBOX (MESSAGES UNSEEN)", "MESSAGES 3 UNSEEN 3")
 
 	want := maps.Clone(panelRecipients)
-	want["gus@"+domain] = "" // the disabled account gets the mail, and nobody else does
+	want["gus@"+domain] = ""   // the disabled account gets the mail, and nobody else does
+	want["staff@"+domain] = "" // the panels that have it refuse it to strangers
 	p.judge(p.node.At("smtp"), p.node.At("imap"), "after", users, want)
 	p.node.MustReceive("x@elsewhere.example", "cat@"+domain, "filed", "")
 	logInWithOld(t, p.node.At("imap"), "cat").Want("STATUS Sent (MESSAGES)", "MESSAGES 1")

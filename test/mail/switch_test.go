@@ -118,7 +118,7 @@ func (s *switching) prepare() {
 	}
 
 	s.refuseBadSettings()
-	s.next("old master", "has logged in as ann@", "insists on seeing SCRAM")
+	s.next("old master", "has logged in as ann@")
 	s.ran = 0 // that was the set-up
 
 	s.next("account import", "6 imported", "quota_bytes=1073741824", "alias-domain", "catch-all", "forward")

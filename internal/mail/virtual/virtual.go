@@ -16,6 +16,8 @@ type Entry struct {
 	Key     string
 	Targets []string
 	Colon   bool // the line has the form "NAME: TARGETS" of /etc/aliases, so Key is no domain
+	// Senders is the value of a last word such as "senders=local", by which a switch marks a closed address.
+	Senders string
 }
 
 var (
@@ -44,7 +46,7 @@ func Read(file io.Reader) (entries []Entry, _ error) {
 		}
 
 		if name := aliasName.FindStringSubmatch(line); name != nil {
-			entries = append(entries, Entry{n, name[1], word.FindAllString(line[len(name[0]):], -1), true})
+			entries = append(entries, Entry{Line: n, Key: name[1], Targets: word.FindAllString(line[len(name[0]):], -1), Colon: true})
 			continue
 		}
 
@@ -55,8 +57,23 @@ func Read(file io.Reader) (entries []Entry, _ error) {
 			last := &entries[len(entries)-1]
 			last.Targets = append(last.Targets, words...)
 		default:
-			entries = append(entries, Entry{n, words[0], words[1:], false})
+			entries = append(entries, Entry{Line: n, Key: words[0], Targets: words[1:]})
 		}
 	}
+
+	for i := range entries {
+		entries[i].takeSenders()
+	}
 	return entries, lines.Err()
+}
+
+func (e *Entry) takeSenders() {
+	if len(e.Targets) == 0 {
+		return
+	}
+
+	last := len(e.Targets) - 1
+	if senders, ok := strings.CutPrefix(e.Targets[last], "senders="); ok && !strings.Contains(senders, "@") {
+		e.Targets, e.Senders = e.Targets[:last], senders
+	}
 }

@@ -4,15 +4,18 @@ BEGIN { FS = "\t"; domain = tolower(domain); origin = tolower(origin); hostname 
 
 FILENAME == "passwd" { split($0, field, ":"); isUnix[field[1]] = 1 }
 FILENAME == "users" && $1 == "denied" { denied[tolower($2)] = 1 }
+FILENAME == "users" && $1 == "barred" { barred[$2] = 1 }
 FILENAME == "users" && $1 == "virtual" { addAccount($0) }
 FILENAME == "users" && $1 == "unix" { person[$2] = $0; people[++peopleCount] = $2 }
 FILENAME == "rows" && $1 == "alias" && $4 !~ /^(0|f|false)$/ && $3 != "" && $3 != "NULL" { addRow(tolower($2), $3) }
+FILENAME == "rows" && $1 == "note" && $4 !~ /^(0|f|false)$/ { notes[$2 ": " $3] = 1 }
 FILENAME == "known" { known[++knownCount] = tolower($0) }
 FILENAME == "answers" && !(($1, $2) in answers) { answers[$1, $2] = substr($0, length($1 $2) + 3) }
 FILENAME == "forwards" && $0 !~ /^[^\t]*\t[ \t\r]*(#|$)/ { forward[$1] = forward[$1] "," substr($0, length($1) + 2) }
 
 END {
   listAddresses()
+  for (i = 1; i <= count; i++) closedTo[order[i]] = sendersWithTwin(order[i])
   for (i = 1; i <= count; i++) recipients[order[i]] = follow(order[i], 0)
   top = ""
   addPeople()
@@ -83,8 +86,9 @@ function listAddresses(   i, n, field, key, d) {
   for (i = 1; i <= knownCount; i++) {
     split(known[i], field, "\t"); key = field[2]
     if (field[1] == "mydestination") list("@" key)
-    else if (key ~ /@/) list(key)
+    else if (key ~ /@/ && field[1] != "guarded") list(key)
   }
+  for (i = 1; i <= knownCount; i++) if (split(known[i], field, "\t") && field[1] == "guarded") listGuarded(field[2])
   for (i = 1; i <= knownCount; i++) { # the other keys are names, or declare the domains that are listed by now
     split(known[i], field, "\t"); key = field[2]
     if (key ~ /@/ || ("@" key) in listed || field[1] !~ /alias_maps$/) continue
@@ -94,6 +98,14 @@ function listAddresses(   i, n, field, key, d) {
   for (n = count; n > 0; n--) if (order[n] ~ /^@/ && (d = aliasOf(order[n])) != "") listTwins(order[n], d)
   for (i = 1; i <= length(delimiter); i++) if (substr(delimiter, i, 1) != "+") listSubaddresses(substr(delimiter, i, 1))
   if (isLocal(domain) && isMachine(hostname)) note("the addresses at " hostname "; they count as those at " domain)
+}
+
+# listGuarded lists a key of an access table, such as ann@example.org or ann@, in the domains that are hosted.
+function listGuarded(key,   i, d) {
+  for (i = count; i > 0; i--) {
+    d = order[i]
+    if (d ~ /^@/ && (key ~ /@$/ || "@" domainOf(key) == d) && aliasOf(d) == "") list(nameOf(key) d)
+  }
 }
 
 # aliasOf returns the domain to which "@DOMAIN" passes all names, or "".
@@ -107,7 +119,7 @@ function aliasOf(key,   value) {
 function listTwins(key, target,   i, address) {
   for (i = count; i > 0; i--) {
     address = nameOf(order[i]) key
-    if (domainOf(order[i]) == target && !(address in listed)) { list(address); twin[address] = 1 }
+    if (domainOf(order[i]) == target && !(address in listed)) { list(address); twin[address] = order[i] }
   }
 }
 
@@ -159,6 +171,7 @@ function lose(kind, what) {
 function stopsAt(address) {
   if (!stops || address == top || !(address in listed) || (address in twin && !(address in account))) return 0
   if (!(address in account) && recipients[address] !~ /(^|, )[^(]/) return 0
+  if (!(address in account) && closedTo[address] != "") return 0 # Postfix guards only the address that the sender wrote
   reach(address)
   return 1
 }
@@ -271,10 +284,22 @@ function splitTargets(text, target,   n, t) {
 
 function quoted(text) { gsub(/"/, "\"\"", text); return "\"" text "\"" }
 
-function write(   i, address, field, text) {
+# writeEntry writes the lines for 'alias import', which makes a group of an alias that has a rule for senders.
+function writeEntry(address, rule) {
+  if (address ~ /^@/ && aliasOf(address) != "" && rule == "") { print address " @" aliasOf(address) >"old/virtual"; return }
+  if (address ~ /^@/) print substr(address, 2) " domain" >"old/virtual"
+
+  if (rule != "" && address ~ /^@/) { notes[address ": its catch-all or alias domain, since strangers were refused there"] = 1; return }
+  if (rule != "" && address in account) { notes[address ": that strangers were refused; an account takes mail from anybody"] = 1; rule = "" }
+  if (rule ~ /listed/) notes[address ": who may write to it; name them with 'trivet group set " address " --allow ADDRESS'"] = 1
+  if (targets[address] != "" && targets[address] != address) print address " " targets[address] rule >"old/virtual"
+}
+
+function write(   i, address, field, text, rule) {
   for (i = 1; i <= accountCount; i++) {
     address = accounts[i]; split(account[address], field, "\t")
     if (field[3] == "" || field[3] == "NULL") field[3] = "*"
+    if (field[1] == "unix" && field[2] in barred) { field[3] = "*"; notes[field[2] ": the password, since PAM refuses this user"] = 1 }
     if (field[5] == "NULL") field[5] = ""
     if (address in denied || tolower(field[2]) in denied) field[4] = 0
     print field[2] "\t" address "\t" address "," quoted(field[5]) "," quoted(field[3]) "," field[4] >"accounts"
@@ -283,10 +308,9 @@ function write(   i, address, field, text) {
   for (i = 1; i <= count; i++) {
     address = order[i]
     if (address in twin && recipients[address] == "") continue
-    print address ": " recipients[address] >"old/recipients"
-    if (address ~ /^@/ && aliasOf(address) != "") { print address " @" aliasOf(address) >"old/virtual"; continue }
-    if (address ~ /^@/) print substr(address, 2) " domain" >"old/virtual"
-    if (targets[address] != "" && targets[address] != address) print address " " targets[address] >"old/virtual"
+    rule = closedTo[address] == "" || recipients[address] == "" ? "" : ", senders=" closedTo[address]
+    print address ": " recipients[address] rule >"old/recipients"
+    writeEntry(address, rule)
   }
   for (text in notes) print text >>"notes"
 }

@@ -3,25 +3,35 @@ package cmd
 
 import (
 	"cmp"
-	_ "embed"
+	"embed"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/base/printable"
 	"trivet/internal/feature/switchover/part"
+	"trivet/storage"
 )
 
-// The script is one file on the old server, so it carries its awk program in place of a marker.
-var (
-	//go:embed switch.sh
-	shell string
-	//go:embed addresses.awk
-	addresses string
-)
+//go:embed switch.sh *.awk
+var sources embed.FS
+
+// marker is a line of the script that stands for one of its awk programs.
+var marker = lazyregexp.New(`(?m)^@\w+\.awk@\n`)
+
+// script returns the script as one file.
+func script() string {
+	read := func(name string) string {
+		text, _ := sources.ReadFile(strings.Trim(name, "@\n")) // each is embedded
+		return string(text)
+	}
+	return marker.ReplaceAllStringFunc(read("switch.sh"), read)
+}
 
 // Command returns 'trivet switch'.
 func Command(c *cli.Invocation) *cobra.Command {
@@ -29,7 +39,7 @@ func Command(c *cli.Invocation) *cobra.Command {
 	cmd.AddCommand(
 		cli.Command("script", "Print the shell script that collects the old server's users, addresses and filters, and locks it",
 			0, 0, func(*cobra.Command, []string) error {
-				_, err := io.WriteString(c.Out, strings.Replace(shell, "@addresses.awk@\n", addresses, 1))
+				_, err := io.WriteString(c.Out, script())
 				return err
 			}),
 		cli.DeclaredWithCheck(c, part.Check, printComparison, differences),
@@ -38,7 +48,13 @@ func Command(c *cli.Invocation) *cobra.Command {
 }
 
 func printComparison(w io.Writer, c part.Comparison) {
-	list := func(names []string) string { return printable.Escape(cmp.Or(strings.Join(names, ", "), "nobody")) }
+	list := func(names []string, senders storage.GroupSenders) string {
+		text := printable.Escape(cmp.Or(strings.Join(names, ", "), "nobody"))
+		if senders != storage.SendersAnyone {
+			text += fmt.Sprintf(" (senders: %s)", senders)
+		}
+		return text
+	}
 
 	fmt.Fprintln(w, "RESULT\tADDRESS\tBEFORE\tNOW")
 	for _, a := range c.Addresses {
@@ -46,7 +62,7 @@ func printComparison(w io.Writer, c part.Comparison) {
 		if !a.Same {
 			result = "differs"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", result, printable.Escape(a.Address), list(a.Before), list(a.Now))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", result, printable.Escape(a.Address), list(a.Before, a.SendersBefore), list(a.Now, a.SendersNow))
 	}
 
 	for _, e := range c.OnlyHere {
@@ -55,16 +71,34 @@ func printComparison(w io.Writer, c part.Comparison) {
 }
 
 func differences(c part.Comparison) error {
-	var differing []string
+	var differing, steps []string
 	for _, a := range c.Addresses {
-		if !a.Same {
-			differing = append(differing, a.Address)
+		if a.Same {
+			continue
+		}
+
+		differing = append(differing, a.Address)
+		if step := nextStep(a); !slices.Contains(steps, step) {
+			steps = append(steps, step)
 		}
 	}
 
 	if differing == nil {
 		return nil
 	}
-	return fmt.Errorf("%d of %d addresses have other recipients here, such as %s; correct them with 'trivet alias set' "+
-		"or 'trivet forward', or delete their lines from the file", len(differing), len(c.Addresses), differing[0])
+	return fmt.Errorf("%d of %d addresses have other recipients or senders here, such as %s; %s; to accept a difference, delete its line from the file",
+		len(differing), len(c.Addresses), differing[0], strings.Join(steps, "; "))
+}
+
+// nextStep says how to correct an address that differs.
+func nextStep(a part.Address) string {
+	switch {
+	case a.SendersBefore != a.SendersNow:
+		return "say who may write with 'trivet group add --senders' or 'trivet group set --senders'"
+	case slices.Contains(a.Before, "(discarded)"):
+		return "to discard mail, add an account whose Sieve script is 'discard;' with 'trivet sieve set --activate'"
+	case slices.ContainsFunc(a.Before, func(name string) bool { return strings.HasPrefix(name, "(") }):
+		return "Trivet has no recipient in brackets, so lead that mail to an account with 'trivet alias add'"
+	}
+	return "correct recipients with 'trivet alias set' or 'trivet forward'"
 }

@@ -30,7 +30,7 @@ note() { printf '%s\n' "$*" >>"$work/notes"; }
 
 # ---- Collecting. Nothing in this part writes outside $work.
 
-# passdbs prints the driver, file, scheme and "deny" of each of Dovecot's databases of passwords.
+# passdbs prints the driver, file or PAM service, scheme and "deny" of each of Dovecot's databases of passwords.
 passdbs() {
   awk -v OFS='\t' -v usual=CRYPT '
     /^passdb_default_password_scheme / { usual = $3 }
@@ -42,7 +42,7 @@ passdbs() {
     $1 == "deny" { deny = $3 }
     $1 == "master" { master = $3 }
     $1 ~ /default_password_scheme$/ { scheme = $3 }
-    $1 == "passwd_file_path" { file = substr($0, index($0, "=") + 2) }
+    $1 ~ /^(passwd_file_path|(pam_|passdb_pam_)?service_name)$/ { file = substr($0, index($0, "=") + 2) }
     $1 == "args" { for (i = 3; i <= NF; i++) if ($i ~ /^scheme=/) scheme = substr($i, 8); else if ($i !~ /=/) file = $i }
   ' "$work/doveconf"
 }
@@ -84,6 +84,33 @@ file_users() {
   done
 }
 
+# pam_lines SERVICE DEPTH prints the lines of a PAM service, with those that it includes.
+pam_lines() {
+  case $1 in /*) stack=$1 ;; *) stack=/etc/pam.d/$1 ;; esac
+  [ -f "$stack" ] && [ "$2" -lt 8 ] || return 0
+  sed 's/#.*//' "$stack" | while read -r type control module; do
+    case $type/$control in
+      @include/*) (pam_lines "$control" $(($2 + 1))) ;;
+      */include | */substack) (pam_lines "$module" $(($2 + 1))) | grep "^-\{0,1\}$type " || : ;;
+      *) printf '%s\n' "$type $control $module" ;;
+    esac
+  done
+}
+
+# pam_refusals SERVICE names the lines that restrict logins, and lists the Unix users who fail a simple one.
+pam_refusals() {
+  service=$1
+  case $service in -) service=dovecot ;; '*' | *%*) service=imap ;; esac
+  [ -f "/etc/pam.d/$service" ] || service=other
+
+  pam_lines "$service" 0 >"$work/pam"
+  getent group >"$work/group"
+  cat >"$work/pam.awk" <<'END'
+@pam.awk@
+END
+  (cd "$work" && awk -f pam.awk passwd group pam)
+}
+
 # unix_users lists people, by the range of UIDs that useradd gives them. One has expired by date, or by an old password.
 unix_users() {
   getent shadow >"$work/shadow" || fail "cannot read the hashes of the Unix users; run this as root"
@@ -114,7 +141,8 @@ list_users() {
       passwd-file/*) file_users "$file" "$scheme" "$deny" ;;
       static/yes) ;; # the lock
       */yes) note "the users whom Dovecot's passdb $driver denies; disable them" ;;
-      pam/* | passwd/* | shadow/*) unix_users ;;
+      pam/*) unix_users; pam_refusals "$file" ;;
+      passwd/* | shadow/*) unix_users ;;
       *) needs_rows "Dovecot's passdb $driver" ;;
     esac
   done <"$work/passdbs"
@@ -122,9 +150,15 @@ list_users() {
 
 setting() { postconf -xh "$1"; }
 
-# tables SETTING prints the items of one of Postfix's lists. A stopped Postfix has no proxy.
+# receiver_setting NAME prints the value with which Postfix receives mail from other servers.
+receiver_setting() {
+  override=$(postconf -Pxh "smtp/inet/$1" 2>/dev/null || :)
+  if [ -n "$override" ]; then printf '%s\n' "$override"; else setting "$1"; fi
+}
+
+# tables SETTING prints the items of one of Postfix's lists. A table stands for itself. A stopped Postfix has no proxy.
 tables() {
-  setting "$1" | awk '{
+  case $1 in *:*) printf '%s\n' "$1" ;; *) receiver_setting "$1" ;; esac | awk '{
     for (i = 1; i <= length($0) + 1; i++) {
       c = substr($0, i, 1); depth += (c == "{") - (c == "}")
       if (c != "" && (depth || c !~ /[ \t,]/)) item = item c
@@ -164,10 +198,10 @@ look_up() {
 answer() {
   cut -f1 "$work/questions" | sort -u | while read -r name; do
     tables "$name" | while read -r table; do
-      case $name/$table in virtual_alias_maps/regexp:* | virtual_alias_maps/pcre:*) form=.@ ;; *) form=. ;; esac
-      awk -F'\t' -v name="$name" -v form=$form '$1 == name && $2 ~ form { print $2 }' "$work/questions" >"$work/keys"
+      case $name/$table in mydestination/* | alias_maps/* | *_domains/*) form=. ;; */regexp:* | */pcre:*) form=.@ ;; *) form=. ;; esac
+      name=$name awk -F'\t' -v form=$form '$1 == ENVIRON["name"] && $2 ~ form { print $2 }' "$work/questions" >"$work/keys"
       look_up "$table" <"$work/keys" >"$work/found"
-      sed "s/^/$name$tab/" "$work/found"
+      name=$name awk '{ print ENVIRON["name"] "\t" $0 }' "$work/found"
     done || exit
   done >>"$work/answers"
   cat "$work/questions" >>"$work/answers"
@@ -210,6 +244,21 @@ mailbox_maps() {
   case $(setting virtual_transport) in virtual | virtual:) echo written ;; *) echo checked ;; esac
 }
 
+# list_restrictions prints each list of restrictions that a recipient must pass, and each class, item by item.
+list_restrictions() {
+  for list in smtpd_client_restrictions smtpd_helo_restrictions smtpd_sender_restrictions smtpd_relay_restrictions \
+    smtpd_recipient_restrictions smtpd_data_restrictions $(tables smtpd_restriction_classes); do
+    tables "$list" | sed "s/^/$list$tab/"
+  done
+}
+
+# list_guarded prints the addresses that the tables of recipients name. A catch-all must not take one that is refused.
+list_guarded() {
+  awk -F'\t' 'last == "check_recipient_access" { print $2 } { last = $2 }' "$work/restrictions" | while read -r table; do
+    postmap -s "$table" 2>/dev/null | awk '$1 ~ /.@/ { print "guarded\t" $1 }' # the note on the setting covers the other tables
+  done
+}
+
 ask_postfix() {
   origin=$(setting myorigin)
   case $origin in /*) origin=$(head -n 1 "$origin") ;; esac
@@ -221,24 +270,33 @@ ask_postfix() {
   { list_keys virtual_alias_maps; list_keys alias_maps; list_keys mydestination; } >"$work/known"
   [ "$mailboxes" != written ] || list_keys virtual_mailbox_maps >>"$work/known"
   list_forwards >"$work/forwards"
+  list_restrictions >"$work/restrictions"
+  list_guarded >>"$work/known"
 
-  for name in always_bcc recipient_bcc_maps sender_bcc_maps canonical_maps recipient_canonical_maps relocated_maps \
-    transport_maps luser_relay fallback_transport mailbox_command mailbox_command_maps; do
-    value=$(setting $name)
-    case $value in '' | *dovecot-lda*) ;; *) note "Postfix's $name = $value" ;; esac
-  done
+  postconf -d >"$work/defaults"
+  postconf -n >"$work/main.cf"
+  postconf -P >"$work/master.cf"
+}
+
+# name_settings names each setting of Postfix and Dovecot that is neither used nor known to be harmless.
+name_settings() {
+  cat >"$work/settings.awk" <<'END'
+@settings.awk@
+END
+  (cd "$work" && awk -f settings.awk defaults main.cf master.cf doveconf >>notes)
 }
 
 # resolve runs the awk program until it has no more questions for Postfix.
 resolve() {
   cat >"$work/addresses.awk" <<'END'
 @addresses.awk@
+@closed.awk@
 END
   while :; do
     : >"$work/questions"
     (cd "$work" && awk -f addresses.awk -v domain="$domain" -v origin="$origin" -v hostname="$hostname" \
       -v delimiter="$delimiter" -v transport="$transport" -v mailboxes="$mailboxes" \
-      passwd users rows known answers forwards)
+      passwd users rows known restrictions answers forwards)
     [ -s "$work/questions" ] || return 0
     answer
   done
@@ -308,10 +366,10 @@ save_certificate() {
 collect() {
   domain=$1 origin=localhost hostname='' delimiter=+ transport='' mailboxes=''
   mkdir "$work/old"
-  (cd "$work" && touch notes rows known answers forwards accounts)
+  (cd "$work" && touch notes rows known restrictions answers forwards accounts defaults main.cf master.cf)
   [ -t 0 ] || tr -d '\r' >"$work/rows"
-  awk -F'\t' 'NF && (NF != 5 || $1 !~ /^(user|alias)$/) { exit 1 }' "$work/rows" ||
-    fail "each row needs five columns between tabs, and the first is user or alias; print no headings"
+  awk -F'\t' 'NF && (NF != 5 || $1 !~ /^(user|alias|closed|note)$/) { exit 1 }' "$work/rows" ||
+    fail "each row needs five columns between tabs, and the first is user, alias, closed or note; print no headings"
 
   doveadm who >/dev/null || fail "Dovecot must run, to find its users' filters and quotas"
   getent passwd >"$work/passwd"
@@ -323,6 +381,7 @@ collect() {
     note "whatever Postfix does beyond the rows given, since it is not in this container"
   fi
 
+  name_settings
   resolve
   [ -s "$work/accounts" ] || fail "found no users; see the passdb settings of 'doveconf -n'"
   ask_dovecot
@@ -340,7 +399,22 @@ login_of() {
   for login in "$1" "${1%@*}"; do
     if doveadm user "$login" >/dev/null 2>&1; then echo "$login"; return; fi
   done
-  fail "Dovecot does not run, or knows no user $1; give the address of an active user"
+  fail "Dovecot does not run, or knows no user $1; give the login of an active user"
+}
+
+# login_behind ADDRESS is like login_of, and also follows an alias to its first user.
+login_behind() {
+  names=$1
+  for _ in 1 2 3 4 5; do
+    for name in $names; do (login_of "$name") 2>/dev/null && return; done
+    has postconf || break
+    names=$(for name in $names; do
+      { tables virtual_alias_maps; tables alias_maps; } | while read -r table; do
+        postmap -q "$name" "$table" || postmap -q "${name%@*}" "$table" || :
+      done
+    done 2>/dev/null | tr -s ', ' '\n' | grep -x '[[:alnum:]][[:alnum:]@._+-]*' | head -n 20)
+  done
+  login_of "$1"
 }
 
 # dovecot_setting NAME prints a value. Dovecot 2.4's doveconf -h fails for some names.
@@ -399,7 +473,7 @@ digest() { printf '{SHA256.HEX}%s' "$(printf %s "$1" | sha256sum | cut -c1-64)";
 # master tries the settings with a second master user, whose password may be seen in an argument: no network admits it.
 # The file has only hashes of random passwords, so Dovecot may read it as any user.
 master() {
-  login=$(login_of "$1")
+  login=$(login_behind "$1")
   secret=$(random)
   probe=$(random)
   case $(dovecot_setting auth_master_user_separator) in
@@ -434,7 +508,7 @@ is_locked() {
 
 # lock goes before all other settings, except the one that Dovecot 2.4 wants first.
 lock() {
-  login=$(login_of "$1")
+  login=$(login_behind "$1")
   without lock >"$work/rest"
   first=$(awk '/^dovecot_config_version/ { n = NR } END { print n + 0 }' "$work/rest")
   { head -n "$first" "$work/rest"; lock_settings | block lock; tail -n "+$((first + 1))" "$work/rest"; } >"$draft"

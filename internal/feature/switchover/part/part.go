@@ -36,6 +36,9 @@ type (
 		Before  []string `json:"before"`
 		Now     []string `json:"now"`
 		Same    bool     `json:"same"`
+
+		SendersBefore storage.GroupSenders `json:"senders_before" help:"who could write to it: anyone, local, members or listed"`
+		SendersNow    storage.GroupSenders `json:"senders_now"`
 	}
 	Entry struct {
 		Kind string `json:"kind" help:"account, alias or group"`
@@ -70,11 +73,8 @@ func (c checker) check(ctx context.Context, in Request) (out Comparison, _ error
 
 	old := map[string]bool{}
 	for _, e := range entries {
-		a := Address{Address: canonical(e.Key), Before: canonicalSet(e.Targets)}
-		if a.Now, err = c.recipients(ctx, a.Address); err != nil {
-			return out, err
-		}
-		if a.Same, err = c.areSame(ctx, a, administrators); err != nil {
+		a, err := c.compare(ctx, e, administrators)
+		if err != nil {
 			return out, err
 		}
 
@@ -84,6 +84,56 @@ func (c checker) check(ctx context.Context, in Request) (out Comparison, _ error
 
 	out.OnlyHere, err = c.onlyHere(ctx, old, administrators)
 	return out, err
+}
+
+func (c checker) compare(ctx context.Context, e virtual.Entry, administrators []string) (a Address, err error) {
+	a = Address{Address: canonical(e.Key), Before: canonicalSet(e.Targets)}
+	if err := a.SendersBefore.UnmarshalText([]byte(cmp.Or(e.Senders, "anyone"))); err != nil {
+		return a, err
+	}
+
+	to, err := c.resolve(ctx, a.Address)
+	if err != nil {
+		return a, err
+	}
+	a.Now = recipients(to)
+	if a.SendersNow, err = c.senders(ctx, to); err != nil {
+		return a, err
+	}
+
+	if a.SendersBefore == storage.SendersListed && len(a.Now) == 0 { // it is still refused
+		a.Same = true
+		return a, nil
+	}
+	a.Same, err = c.haveSameRecipients(ctx, a, administrators)
+	a.Same = a.Same && hasSameSenders(a)
+	return a, err
+}
+
+// hasSameSenders reports whether an open address is still open, and a closed one no less closed.
+func hasSameSenders(a Address) bool {
+	return a.SendersNow == a.SendersBefore || a.SendersBefore != storage.SendersAnyone && a.SendersNow > a.SendersBefore
+}
+
+// senders returns the widest rule under which somebody gets the mail for an address.
+func (c checker) senders(ctx context.Context, to storage.Recipient) (storage.GroupSenders, error) {
+	for senders := storage.SendersAnyone; len(to.Groups) > 0; senders++ {
+		var closed []string
+		for _, g := range to.Groups {
+			if g.Senders > senders {
+				closed = append(closed, g.Address)
+			}
+		}
+		if closed == nil {
+			return senders, nil
+		}
+
+		left, err := c.store.ResolveAvoiding(ctx, to.Route[0].Address, closed)
+		if err != nil || len(recipients(left)) > 0 {
+			return senders, err
+		}
+	}
+	return storage.SendersAnyone, nil
 }
 
 func checkForm(entries []virtual.Entry) error {
@@ -112,36 +162,35 @@ func canonicalSet(words []string) []string {
 	return slices.Compact(set)
 }
 
-// recipients returns the mailboxes and remote addresses that get the mail for an address.
-func (c checker) recipients(ctx context.Context, address string) ([]string, error) {
+// resolve resolves an address, or the unknown addresses of @DOMAIN.
+func (c checker) resolve(ctx context.Context, address string) (storage.Recipient, error) {
 	if strings.HasPrefix(address, "@") {
 		address = rand.Text() + address
 	}
-	to, err := reach.Resolve(ctx, c.store, address)
-	if err != nil {
-		return nil, err
-	}
+	return reach.Resolve(ctx, c.store, address)
+}
 
+// recipients returns the mailboxes and remote addresses that get the mail.
+func recipients(to storage.Recipient) []string {
 	accounts, all := to.Destinations()
 	for _, a := range accounts {
 		all = append(all, a.Address)
 	}
-	return canonicalSet(all), nil
+	return canonicalSet(all)
 }
 
-// areSame compares the recipients.
-func (c checker) areSame(ctx context.Context, a Address, administrators []string) (bool, error) {
+func (c checker) haveSameRecipients(ctx context.Context, a Address, administrators []string) (bool, error) {
 	if !slices.Contains(a.Before, root) {
 		return slices.Equal(a.Before, a.Now), nil
 	}
 
 	wanted := slices.DeleteFunc(slices.Clone(a.Before), func(name string) bool { return name == root })
 	for _, administrator := range administrators {
-		reached, err := c.recipients(ctx, administrator)
+		reached, err := c.resolve(ctx, administrator)
 		if err != nil {
 			return false, err
 		}
-		wanted = append(wanted, reached...)
+		wanted = append(wanted, recipients(reached)...)
 	}
 	return slices.Equal(canonicalSet(wanted), a.Now), nil
 }
