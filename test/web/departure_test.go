@@ -80,10 +80,10 @@ func TestTeamKeepsCalendarsOfARemovedLeaver(t *testing.T) {
 	}
 }
 
-func TestRemovalWithoutOffboardingDeletesSharedCalendars(t *testing.T) {
+func TestRemovalWithoutOffboardingPassesSharedCalendarsOn(t *testing.T) {
 	t.Parallel()
 	n := newLeaversOffice(t)
-	n.Run("account disable " + leaver)
-	n.Has(string(n.Plain("account", "remove", leaver)), "others lose", "Rota", "!others keep")
-	n.Has(n.dav(writer, "GET", n.paths["Rota"]+"shift.ics", ""), "404 ")
+	n.Has(string(n.Plain("account", "remove", leaver)), `others keep: "Rota"`, `others keep: "Suppliers"`)
+	n.Has(n.dav(writer, "GET", n.paths["Rota"]+"shift.ics", ""), "Early shift")
+	n.Has(n.dav(writer, "GET", n.paths["Rota"]+"doctor.ics", ""), "404 ")
 }

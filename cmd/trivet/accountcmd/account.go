@@ -209,6 +209,12 @@ func (c accountCommands) setDisabled(cmd *cobra.Command, argument string, disabl
 	if err != nil {
 		return err
 	}
+
+	var before accountpart.View
+	if !disabled {
+		before, _ = c.view(cmd, address) // enabling reports the error
+	}
+
 	var account storage.Account
 	if err := c.Ask(cmd.Context(), "account.disable",
 		manage.DisableChange{Address: address, Disabled: disabled}, &account); err != nil {
@@ -218,15 +224,23 @@ func (c accountCommands) setDisabled(cmd *cobra.Command, argument string, disabl
 		return c.printWithForwards(cmd, account, account.Address, "login disabled for "+account.Address)
 	}
 
-	defer c.noteDeparture(cmd, address)
+	defer c.noteDeparture(before)
 	return c.printWithForwards(cmd, account, account.Address, "login enabled for "+account.Address)
 }
 
-// noteDeparture says what enabling does not undo, if the account looks offboarded.
-func (c accountCommands) noteDeparture(cmd *cobra.Command, address string) {
-	if v, err := c.view(cmd, address); err == nil && v.NoPassword {
-		fmt.Fprintf(c.Err, "trivet: the account has no password. If it was offboarded, its groups, shared aliases, "+
-			"roles, access and property do not return either; check 'trivet account show %s'\n", v.Address)
+// noteDeparture says what enabling does not undo, if an account looked offboarded before it.
+func (c accountCommands) noteDeparture(v accountpart.View) {
+	toSuccessor := func(e accountpart.Entry) bool { return e.Kind == "forward" && !e.Suspended && !e.LocalOnly }
+	if !v.Disabled || !v.NoPassword && !slices.ContainsFunc(v.Entries, toSuccessor) {
+		return
+	}
+
+	fmt.Fprintf(c.Err, "trivet: if the account was offboarded, its password, groups, shared aliases, "+
+		"roles, access and property do not return; check 'trivet account show %s'\n", v.Address)
+	for _, e := range v.Entries {
+		if toSuccessor(e) || e.Kind == "automatic-reply" || e.Kind == "account-share" {
+			fmt.Fprintf(c.Err, "  end the %s with 'trivet account entry remove %s %s'\n", escaped(e.String()), v.Address, e.ID)
+		}
 	}
 }
 

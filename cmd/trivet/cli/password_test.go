@@ -30,31 +30,27 @@ func TestReadPassword(t *testing.T) {
 }
 
 func TestChoosePassword(t *testing.T) {
-	var warnings strings.Builder
 	choose := func(in string) error {
-		c := &Invocation{Streams: Streams{In: strings.NewReader(in), Out: io.Discard,
-			Err: &warnings}}
-		_, made, err := c.ChoosePassword(true)
+		c := &Invocation{Streams: Streams{In: strings.NewReader(in), Out: io.Discard}}
+		_, made, err := c.ChoosePassword("ann@example.org", true)
 		if made != "" {
 			t.Errorf("%q: a password was made up", in)
 		}
 		return err
 	}
-	for _, in := range []string{"", "\n", strings.Repeat("x", auth.MaxPasswordLength+1), "bell\a"} {
+	for _, in := range []string{"", "\n", strings.Repeat("x", auth.MaxPasswordLength+1), "a long bell\a"} {
 		if err := choose(in); ExitStatus(err) != ExitUsage {
 			t.Errorf("%.10q: %v", in, err)
 		}
 	}
-	warnings.Reset()
-	if err := choose("12345678\n"); err != nil || warnings.Len() > 0 {
-		t.Errorf("8 characters: %v, %s", err, warnings.String())
-	}
-	if err := choose("1234567\n"); err != nil || warnings.Len() == 0 {
-		t.Errorf("7 characters: %v, no warning", err)
+	for password, isTaken := range map[string]bool{"12345678": true, "1234567": false, "Example.org": false} {
+		if err := choose(password + "\n"); (err == nil) != isTaken {
+			t.Errorf("%s: got %v, want it taken: %t", password, err, isTaken)
+		}
 	}
 	c := &Invocation{}
-	_, one, err1 := c.ChoosePassword(false)
-	_, two, err2 := c.ChoosePassword(false)
+	_, one, err1 := c.ChoosePassword("ann@example.org", false)
+	_, two, err2 := c.ChoosePassword("ann@example.org", false)
 	if err1 != nil || err2 != nil || len(one) != 23 || one == two {
 		t.Errorf("made up: %q, %q", one, two)
 	}
