@@ -221,11 +221,11 @@ func (c accountCommands) setDisabled(cmd *cobra.Command, argument string, disabl
 		return err
 	}
 	if account.Disabled {
-		return c.printWithForwards(cmd, account, account.Address, "login disabled for "+account.Address)
+		return c.Print(account, c.withForwards(cmd, account.Address, "login disabled for "+account.Address))
 	}
 
 	defer c.noteDeparture(before)
-	return c.printWithForwards(cmd, account, account.Address, "login enabled for "+account.Address)
+	return c.Print(account, c.withForwards(cmd, account.Address, "login enabled for "+account.Address))
 }
 
 // noteDeparture says what enabling does not undo, if an account looked offboarded before it.

@@ -1,7 +1,6 @@
 package accountcmd
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -71,22 +70,22 @@ func printForwards(w io.Writer, forwards []accountpart.Forwarding) {
 	}
 }
 
-// printWithForwards prints the result of a change to an account. The text adds what passes its mail on now.
-func (c accountCommands) printWithForwards(cmd *cobra.Command, result any, address, line string) error {
-	var forwards []accountpart.Forwarding
-	var err error
-	if !c.JSON {
-		err = c.Ask(cmd.Context(), "forward.list", control.Named{Name: address}, &forwards)
-	}
-	forwards = slices.DeleteFunc(forwards, func(f accountpart.Forwarding) bool { return f.Address != address }) // 0.7.0 lists all
-
-	return cmp.Or(c.Print(result, func(w io.Writer) {
+// withForwards returns a text of one line, followed by what passes an account's mail on now.
+func (c accountCommands) withForwards(cmd *cobra.Command, address, line string) func(io.Writer) {
+	return func(w io.Writer) {
 		fmt.Fprintln(w, line)
+
+		var forwards []accountpart.Forwarding
+		if err := c.Ask(cmd.Context(), "forward.list", control.Named{Name: address}, &forwards); err != nil {
+			fmt.Fprintf(c.Err, "trivet: cannot list what passes its mail on: %v\n", err)
+		}
+
+		forwards = slices.DeleteFunc(forwards, func(f accountpart.Forwarding) bool { return f.Address != address }) // 0.7.0 lists all
 		if len(forwards) > 0 {
 			fmt.Fprintln(w, "\nWhat passes its mail on")
+			printForwards(w, forwards)
 		}
-		printForwards(w, forwards)
-	}), err)
+	}
 }
 
 func (c addressCommands) forwardRemove(cmd *cobra.Command, args []string) error {
@@ -99,6 +98,6 @@ func (c addressCommands) forwardRemove(cmd *cobra.Command, args []string) error 
 		return err
 	}
 
-	return accountCommands(c).printWithForwards(cmd, control.Removed{Removed: address}, address,
-		"the forward of "+address+" is removed")
+	return c.Print(control.Removed{Removed: address},
+		accountCommands(c).withForwards(cmd, address, "the forward of "+address+" is removed"))
 }

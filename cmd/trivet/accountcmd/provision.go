@@ -29,7 +29,7 @@ func printProvisioned(w io.Writer, p manage.Provisioned) {
 		}
 		fmt.Fprintln(w)
 		for _, credential := range c.Ended {
-			fmt.Fprintf(w, "end\t%s\t%s\n", c.Address, escaped(credential))
+			fmt.Fprintf(w, "end\t%s\t%s\n", c.Address, credential)
 		}
 	}
 	verb := "changed"
