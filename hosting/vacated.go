@@ -98,7 +98,7 @@ func (d *Deployment) isVoid(ctx context.Context, store *storage.Store, entry str
 	}
 
 	since, err := store.People.HeldSince(ctx, a.ID, entry)
-	return since > d.ID, err
+	return since > d.Position, err
 }
 
 func isAddress(entry string) bool {

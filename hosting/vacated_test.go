@@ -3,6 +3,8 @@ package hosting
 import (
 	"fmt"
 	"testing"
+
+	"trivet/storage"
 )
 
 func TestNextHolderOfAnAddressOpensNoDeployedPage(t *testing.T) {
@@ -25,4 +27,24 @@ func TestNextHolderOfAnAddressOpensNoDeployedPage(t *testing.T) {
 
 	f.deploy(deployment)
 	f.get(200, www+"/", basic(kim, password))
+
+	f.Must(f.Sites.Switch(t.Context(), f.site, storage.Production, 1, f.ann.Address)) // a rollback
+	f.get(403, www+"/", basic(kim, password))
+}
+
+func TestDeploymentOfAnEarlierLevelAdmitsNoLaterHolder(t *testing.T) {
+	const kim = "kim@example.org"
+	f := newFixture(t, files{"index.html": "home"})
+	f.SetLevel(20)
+	f.addUser(kim)
+	f.deploy(files{"index.html": "home", "site.toml": `rule = [{allow = ["kim@example.org"]}]`})
+	f.Must(f.RemoveAccount(t.Context(), kim))
+	f.addUser(kim)
+	f.get(403, www+"/", basic(kim, password))
+
+	f.SetLevel(storage.Level)
+	f.Must(f.Sites.Switch(t.Context(), f.site, storage.Production, 2, f.ann.Address))
+	if changes, err := Vacated(t.Context(), f.Store); len(changes) != 1 {
+		t.Errorf("got %v (%v), want that Kim is still not admitted", changes, err)
+	}
 }

@@ -58,7 +58,7 @@ func (r reader) read(c *engine.Conn) (err error) {
 		{r.host, "SELECT site_id, environment, name FROM site_host ORDER BY position"},
 		{r.release, `SELECT site_id, environment, number, at, author FROM site_release
 			ORDER BY id DESC`},
-		{r.deployment, `SELECT site_id, id, number, created, author, trusted, files, bytes
+		{r.deployment, `SELECT site_id, id, number, created, author, trusted, files, bytes, ` + position + `
 			FROM site_deployment WHERE site_id <> 0 ORDER BY number DESC`},
 		{r.member, `SELECT r.site_id, a.id, a.address, r.role FROM site_role r
 			JOIN account a ON a.id = r.account_id ORDER BY a.address`},
@@ -108,7 +108,7 @@ func (r reader) deployment(st *sqlite.Stmt) {
 	s := r.of(st)
 	s.Deployments = append(s.Deployments, Deployment{ID: st.ColumnInt64(1),
 		Number: st.ColumnInt(2), Created: engine.Millis(st.ColumnInt64(3)), By: st.ColumnText(4),
-		Trusted: st.ColumnBool(5), Files: st.ColumnInt(6), Bytes: st.ColumnInt64(7)})
+		Trusted: st.ColumnBool(5), Files: st.ColumnInt(6), Bytes: st.ColumnInt64(7), Position: st.ColumnInt64(8)})
 }
 
 func (r reader) member(st *sqlite.Stmt) {

@@ -66,6 +66,9 @@ func applyCommit(t *engine.Tx, b commitDraft) (any, error) {
 		return nil, engine.Fail("deploy", engine.KindUnavailable,
 			"some files of the upload are missing; deploy again")
 	}
+	if err := recordPosition(t, b.Draft); err != nil {
+		return nil, err
+	}
 	return number, retire(t, b.Site, number-keptDeployments)
 }
 

@@ -28,7 +28,7 @@ func New(e *engine.Engine) *Store {
 		Tables:   tables,
 		Commands: commands,
 		Triggers: []engine.Trigger{
-			engine.On(refuseOnlyOwner), engine.On(eraseAuthor), engine.On(refuseHeld),
+			engine.On(refuseOnlyOwner), engine.On(eraseAuthor), engine.On(refuseHeld), engine.On(positionEarlier),
 			engine.On(renameInRules), engine.On(eraseFromRules),
 			engine.On(prepareRestore), engine.On(grantToRestored),
 		},

@@ -35,6 +35,9 @@ var schema = []engine.Step{{Version: 36, Piece: 40, SQL: []string{
 		account_id INTEGER NOT NULL, created INTEGER NOT NULL, expires INTEGER NOT NULL,
 		PRIMARY KEY (site_id, name)) STRICT, WITHOUT ROWID`,
 	`CREATE TABLE site_setting (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT`,
+}}, {Version: 57, Piece: 2, SQL: []string{
+	// See Deployment.Position.
+	`ALTER TABLE site_deployment ADD COLUMN position INTEGER NOT NULL DEFAULT 0`,
 }}}
 
 var _ = level.Declare(level.Kind{

@@ -48,13 +48,15 @@ type Release struct {
 
 // Deployment is an immutable set of files.
 type Deployment struct {
-	ID      int64     `json:"-"` // unique among all sites
-	Number  int       `json:"number"`
-	Created time.Time `json:"created"`
-	By      string    `json:"by"`
-	Trusted bool      `json:"trusted"` // an administrator made it
-	Files   int       `json:"files"`
-	Bytes   int64     `json:"bytes"`
+	ID int64 `json:"-"` // unique among all sites
+	// Position orders it among the IDs of other rows, which the random ID cannot.
+	Position int64     `json:"-"`
+	Number   int       `json:"number"`
+	Created  time.Time `json:"created"`
+	By       string    `json:"by"`
+	Trusted  bool      `json:"trusted"` // an administrator made it
+	Files    int       `json:"files"`
+	Bytes    int64     `json:"bytes"`
 }
 
 // Environment returns the named environment, or nil.
