@@ -56,8 +56,11 @@ func (s *Settings) Read(data []byte, path string) error {
 }
 
 func parseFile(data []byte) (values map[string]any, err error) {
-	err = toml.Unmarshal(bytes.TrimPrefix(data, []byte(ByteOrderMark)), &values)
-	return values, err
+	data = bytes.TrimPrefix(data, []byte(ByteOrderMark))
+	if err := toml.Unmarshal(data, &values); err != nil {
+		return nil, errors.New(tomlflag.Describe(err, data))
+	}
+	return values, nil
 }
 
 func (s *Settings) closestKey(name string) string {

@@ -93,7 +93,7 @@ func testOwnNames(t *testing.T, zone *harness.Zone) {
 func newProxyingNode(t *testing.T, address string) *harness.Node {
 	n := &harness.Node{T: t, Data: t.TempDir(), Flags: []string{"--resolver", ownPublic}, Listen: harness.UsualListeners(t)}
 	n.Listen["http"], n.Listen["https"] = address+":80", address+":443"
-	n.Listen["proxy"], n.Listen["proxy-tls"] = ownPublic+":3128", ownPublic+":3129"
+	n.Listen["proxy-tls"] = ownPublic + ":3129"
 	n.Command(password, "setup", "admin@"+domain, "--password-stdin", "--hostname", "mail."+domain, "--listen", n.ListenFlag())
 	n.Start()
 	t.Cleanup(n.Stop)
@@ -106,11 +106,7 @@ func newProxyingNode(t *testing.T, address string) *harness.Node {
 
 // proxyClient is a user of the forward proxy at an address.
 func proxyClient(n *harness.Node, address, user string) harness.SiteVisitor {
-	proxy := &url.URL{Scheme: "http", Host: n.At("proxy"), User: url.UserPassword(user+"@"+domain, password)}
-	if address == outsideClient {
-		proxy.Scheme, proxy.Host = "https", n.At("proxy-tls")
-	}
-
+	proxy := &url.URL{Scheme: "https", Host: n.At("proxy-tls"), User: url.UserPassword(user+"@"+domain, password)}
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}
 	v := harness.NewSiteVisitor(n)
 	v.Transport = &http.Transport{Proxy: http.ProxyURL(proxy), DisableKeepAlives: true, ForceAttemptHTTP2: true,

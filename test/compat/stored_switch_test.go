@@ -56,7 +56,7 @@ func findFollow(n *harness.Node) {
 func findSwitch(n *harness.Node) {
 	o := harness.Office{Node: n}
 	findings, _ := n.Try("", "doctor", "--offline") // other checks fail without a DNS
-	o.Has(string(findings), "cannot use SCRAM or SQL: mirror@"+domain+`"`)
+	o.Has(string(findings), ": mirror@"+domain+`"`)
 	o.Has(o.IMAP("mirror@"+domain, password, "EXAMINE INBOX", "UID FETCH 1:* ENVELOPE"), "UID 2 ", "second", "!first")
 	o.Refuses("database erase erased --yes", "not found")
 }

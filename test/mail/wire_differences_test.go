@@ -25,8 +25,7 @@ var wireDifferences = []wireDifference{
 	{"submission: EHLO( after login)?", "+AUTH#2 +AUTH#2=SCRAM-SHA-256 +AUTH#2=PLAIN +AUTH#2=LOGIN",
 		"mutt reads the last AUTH line, and cancels the login if that has -PLUS; clients that are set to -PLUS need it listed"},
 	{"submission: EHLO( after login)?", "+REQUIRETLS", "Postfix 3.7 lacks RFC 8689"},
-	{"submission: EHLO before TLS", "+AUTH +AUTH=SCRAM-SHA-256", "released; SCRAM does not send the password"},
-	{"submission: AUTH before TLS", "+538_5.7.11 -530_5.7.0", "released; only this mechanism needs TLS (RFC 4954 section 6)"},
+	{"submission: AUTH before TLS", "+538_5.7.11 -530_5.7.0", "released; RFC 4954 section 6 has 538"},
 	{"submission: MAIL before login", "+530_5.7.0 -554_5.7.1", "released; RFC 4954 section 6 has 530"},
 	{"submission: unknown mechanism", "+504_5.5.4 -535_5.7.8", "released; RFC 4954 section 4 has 504"},
 

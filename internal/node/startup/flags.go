@@ -97,10 +97,11 @@ func fillFromFile(flags *pflag.FlagSet, path string, strict bool) error {
 	}
 
 	var values map[string]any
-	err = toml.Unmarshal(bytes.TrimPrefix(text, []byte(config.ByteOrderMark)), &values)
+	text = bytes.TrimPrefix(text, []byte(config.ByteOrderMark))
+	err = toml.Unmarshal(text, &values)
 	if syntax, is := errors.AsType[*toml.DecodeError](err); is {
 		line, _ := syntax.Position()
-		return fmt.Errorf("line %d: %w", line, err)
+		return fmt.Errorf("line %d: %s", line, tomlflag.Describe(err, text))
 	}
 	if err != nil {
 		return err
