@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/base/printable"
 	"trivet/internal/base/textutil"
 	"trivet/internal/node/singlestack"
 	"trivet/node"
@@ -52,7 +53,8 @@ func (c nodeCommands) setupCommand() *cobra.Command {
 			fmt.Fprintf(c.Err, "warning: %s; %s\n", f.Found, f.Advice)
 		}
 
-		return c.Print(made, func(w io.Writer) { made.text(w, c.Dir.Flag()) })
+		atTerminal := isTerminal(printable.Unwrap(c.Out))
+		return c.Print(made, func(w io.Writer) { made.text(w, c.Dir.Flag(), atTerminal) })
 	}
 	return cmd
 }
@@ -85,10 +87,14 @@ type installation struct {
 	LocalURL string `json:"local_url,omitempty"` // the same link, over loopback
 }
 
-// text ends with the password, which must not scroll out of sight.
-func (i installation) text(w io.Writer, dataFlag string) {
-	fmt.Fprintf(w, "%s is set up for %s; its administrator is %s\n\n%s\n", i.Data, i.Domain, i.Address, thenStart(dataFlag))
+// text has the password in line 2, where scripts read it. At a terminal it comes last, so that it stays in sight.
+func (i installation) text(w io.Writer, dataFlag string, atTerminal bool) {
+	fmt.Fprintf(w, "%s is set up for %s; its administrator is %s\n", i.Data, i.Domain, i.Address)
+	if !atTerminal {
+		i.printPassword(w, "")
+	}
 
+	fmt.Fprintf(w, "\n%s\n", thenStart(dataFlag))
 	fmt.Fprintf(w, "\nOnce it runs:\n\n")
 	fmt.Fprintf(w, "  trivet domain dns %s%s\tthe DNS records to publish\n", i.Domain, dataFlag)
 	fmt.Fprintf(w, "  trivet domain check %s%s\tcheck them\n", i.Domain, dataFlag)
@@ -96,8 +102,14 @@ func (i installation) text(w io.Writer, dataFlag string) {
 	fmt.Fprintf(w, "  trivet doctor%s\tcheck that mail can be sent and received\n", dataFlag)
 
 	i.printLinks(w)
+	if atTerminal {
+		i.printPassword(w, "\n")
+	}
+}
+
+func (i installation) printPassword(w io.Writer, before string) {
 	if i.Password != "" {
-		fmt.Fprintf(w, "\npassword (shown only now): %s\n", i.Password)
+		fmt.Fprintf(w, "%spassword (shown only now): %s\n", before, i.Password)
 	}
 }
 

@@ -162,27 +162,27 @@ func TestAdmit(t *testing.T) {
 		in   joinRequest
 		kind storage.Kind
 	}{
-		{"a token used by another", joinRequest{secret, "three", other.request, storage.Level, false, ""},
+		{"a token used by another", joinRequest{secret, "three", other.request, storage.Level, false, false, ""},
 			storage.KindDenied},
 		{"the name of another key", joinRequest{invited(t, n, time.Hour), "two", other.request,
-			storage.Level, false, ""}, storage.KindExists},
+			storage.Level, false, false, ""}, storage.KindExists},
 		{"the first node's name", joinRequest{invited(t, n, time.Hour), "one", other.request,
-			storage.Level, false, ""}, storage.KindExists},
+			storage.Level, false, false, ""}, storage.KindExists},
 		{"a token that expired", joinRequest{invited(t, n, -time.Second), "three", other.request,
-			storage.Level, false, ""}, storage.KindDenied},
+			storage.Level, false, false, ""}, storage.KindDenied},
 		{"a token of another cluster", joinRequest{strange[:], "three", other.request,
-			storage.Level, false, ""}, storage.KindDenied},
+			storage.Level, false, false, ""}, storage.KindDenied},
 		{"a token that was never given out", joinRequest{unknown[:], "three", other.request,
-			storage.Level, false, ""}, storage.KindDenied},
-		{"no token", joinRequest{nil, "three", other.request, storage.Level, false, ""}, storage.KindDenied},
+			storage.Level, false, false, ""}, storage.KindDenied},
+		{"no token", joinRequest{nil, "three", other.request, storage.Level, false, false, ""}, storage.KindDenied},
 		{"no key", joinRequest{invited(t, n, time.Hour), "three", []byte("nonsense"),
-			storage.Level, false, ""}, storage.KindInvalid},
-		{"no name", joinRequest{invited(t, n, time.Hour), "", other.request, storage.Level, false, ""},
+			storage.Level, false, false, ""}, storage.KindInvalid},
+		{"no name", joinRequest{invited(t, n, time.Hour), "", other.request, storage.Level, false, false, ""},
 			storage.KindInvalid},
 		{"a name that is a path", joinRequest{invited(t, n, time.Hour), "../three", other.request,
-			storage.Level, false, ""}, storage.KindInvalid},
+			storage.Level, false, false, ""}, storage.KindInvalid},
 		{"an older release", joinRequest{invited(t, n, time.Hour), "three", other.request,
-			storage.Level - 1, false, ""}, storage.KindInvalid},
+			storage.Level - 1, false, false, ""}, storage.KindInvalid},
 	}
 	for _, test := range tests {
 		if answer, err := n.admit(joinQuestion(), test.in); storage.KindOf(err) != test.kind ||
@@ -204,7 +204,7 @@ func TestMadeUpSecretsAreNotWritten(t *testing.T) {
 		secret := make([]byte, secretBytes)
 		rand.Read(secret)
 		if _, err := n.admit(joinQuestion(), joinRequest{secret, "two", newJoiner(t).request,
-			storage.Level, false, ""}); storage.KindOf(err) != storage.KindDenied {
+			storage.Level, false, false, ""}); storage.KindOf(err) != storage.KindDenied {
 			t.Fatal(err)
 		}
 	}

@@ -195,3 +195,16 @@ func TestUnreadSPFIsNotReplaced(t *testing.T) {
 		t.Errorf("want SPF to wait, got:\n%s", got)
 	}
 }
+
+func TestUnknownMXHoldsTheRecordsBack(t *testing.T) {
+	for _, unasked := range []bool{false, true} {
+		p := oneNode()
+		p.adapt(t.Context(), nodetest.FakeDNS{}, survey{mxUnknown: true, err: errors.New("timeout"), unasked: unasked})
+
+		for _, r := range p.records() {
+			if r.Name == "example.org." && r.waits() == unasked {
+				t.Errorf("without a resolver = %t: %s %s has the wait %q", unasked, r.Type, r.Value, r.Wait.Key)
+			}
+		}
+	}
+}

@@ -9,7 +9,7 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// At a terminal, setup ends with the password, and its few records satisfy the check and the overview.
+// At a terminal, setup ends with the password, and the command that it names gives the records that satisfy the check and the overview.
 func TestSetupAtATerminal(t *testing.T) {
 	t.Parallel()
 	w := harness.NewWorld(t)
@@ -18,10 +18,10 @@ func TestSetupAtATerminal(t *testing.T) {
 	screen := setupAtTerminal(t, "--hostname mx1."+domain+" --service-name mail."+domain+
 		" --listen "+n.ListenFlag()+" --data "+n.Data)
 
-	order := regexp.MustCompile(`(?s) IN MX .*trivet domain dns .*trivet serve --data .*/setup/begin/.*\npassword[^\n]*: (\S+)\n$`)
+	order := regexp.MustCompile(`(?s)trivet serve --data .*trivet domain dns .*/setup/begin/.*\npassword[^\n]*: (\S+)\n$`)
 	match := order.FindStringSubmatch(screen)
-	if match == nil || regexp.MustCompile(`IN (SRV|TLSA|CNAME)`).MatchString(screen) {
-		t.Fatalf("got\n%s\nwant no optional record, and a match of %s", screen, order)
+	if match == nil || printedRecord.MatchString(screen) {
+		t.Fatalf("got\n%s\nwant no record, and a match of %s", screen, order)
 	}
 
 	n.Start()
@@ -34,9 +34,11 @@ func TestSetupAtATerminal(t *testing.T) {
 		}
 	}
 
-	screen = strings.ReplaceAll(screen, "<public IPv4 address>", "127.0.0.1")
-	for _, record := range printedRecord.FindAllString(screen, -1) {
-		w.Record(strings.TrimPrefix(record, ";"))
+	zone := strings.ReplaceAll(string(n.Plain("domain", "dns", domain)), "<public IPv4 address>", "127.0.0.1")
+	for _, record := range printedRecord.FindAllString(zone, -1) {
+		if !strings.Contains(record, " TLSA ") {
+			w.Record(strings.TrimPrefix(record, ";"))
+		}
 	}
 
 	n.Command("", "domain", "check", domain)
@@ -46,11 +48,11 @@ func TestSetupAtATerminal(t *testing.T) {
 	})
 }
 
-func TestSetupForProgramsPrintsAllRecords(t *testing.T) {
+func TestSetupForProgramsPrintsThePasswordFirst(t *testing.T) {
 	t.Parallel()
 	for rest, want := range map[string]string{
-		"| cat":  `^.*\npassword(?s:.*) IN SRV `,
-		"--json": `^\{.*"SRV".*\}\n$`,
+		"| cat":  `^.*\npassword`,
+		"--json": `^\{.*"password":.*\}\n$`,
 	} {
 		if got := setupAtTerminal(t, "--data data "+rest); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("setup %s printed\n%s\nwant a match of %s", rest, got, want)
