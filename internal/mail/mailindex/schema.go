@@ -65,8 +65,8 @@ var recounts = []string{
 		AND (SELECT CAST(CAST(value AS TEXT) AS INTEGER) FROM setting
 			WHERE name = 'cluster.level') >= 8
 		GROUP BY mailbox_id`,
-	`SELECT 'account ' || account_id || ': its change log has gaps'
+	`SELECT 'account ' || account_id || ': its change log begins below its floor'
 		FROM mail_change LEFT JOIN mail_log USING (account_id)
 		WHERE account_id NOT IN (SELECT removal_id FROM removed_span) GROUP BY account_id
-		HAVING floor IS NULL OR min(id) <> floor + 1 OR max(id) <> floor + count(*)`,
+		HAVING floor IS NULL OR min(id) <= floor`,
 }

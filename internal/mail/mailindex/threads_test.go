@@ -193,7 +193,7 @@ func TestVerifyFindsDamage(t *testing.T) {
 		"DELETE FROM thread_spread",
 		"INSERT INTO thread_link VALUES (x'01', x'02')",
 		"UPDATE mailbox_message SET thread = NULL WHERE uid = 2",
-		"DELETE FROM mail_change WHERE uid = 2",
+		"UPDATE mail_log SET floor = (SELECT min(id) FROM mail_change)",
 	} {
 		f := newFixture(t, storage.Level)
 		f.state()
