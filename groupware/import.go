@@ -75,7 +75,12 @@ func (in *importer) flush() error {
 			switch {
 			case err != nil:
 				return err
+			case in.into.Conceals(o.Object):
+				counted.Skip(o.what, "it is private, so only the calendar's owner could see it")
 			case old.ID == 0:
+				if err := t.admit(in.into, &o.Object, ""); err != nil {
+					return err
+				}
 				counted.count(&counted.Added)
 				in.added[placedUID{in.into.ID, strings.Clone(o.UID)}] = true
 				t.add(newSlot(in.into), o.Data, o.Summary, false)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"trivet/internal/base/tz"
 	"trivet/storage/collection"
 )
 
@@ -14,6 +13,8 @@ import (
 
 const (
 	zoneCheckInterval = 10 * time.Minute
+	// largestMove covers new rules, and a calendar without a zone whose alarms were stored under UTC.
+	largestMove = 14 * time.Hour
 	// soonestMoved leaves out the objects that were made due for a check, whose time is no reminder's.
 	soonestMoved = time.Minute
 )
@@ -26,7 +27,7 @@ func (s *Service) followZones(ctx context.Context) error {
 		return nil
 	}
 
-	coming, err := s.store.AlarmsBetween(ctx, now.Add(soonestMoved), now.Add(tz.LargestChange+2*zoneCheckInterval))
+	coming, err := s.store.AlarmsBetween(ctx, now.Add(soonestMoved), now.Add(largestMove+2*zoneCheckInterval))
 	if err != nil {
 		return err
 	}
@@ -63,7 +64,7 @@ func (s *Service) moveAlarm(ctx context.Context, alarm *collection.Alarm, now ti
 	}
 
 	stored := time.Unix(alarm.At, 0).In(Zone(c))
-	near := Parsed(o).Reminders(stored.Add(-tz.LargestChange), stored.Add(time.Second))
+	near := Parsed(o).Reminders(stored.Add(-largestMove), stored.Add(time.Second))
 	if len(near) == 0 || near[len(near)-1].At.Equal(stored) {
 		return nil
 	}

@@ -19,7 +19,8 @@ type Condition struct {
 	// NoReply deletes an invitation without declining it.
 	NoReply bool
 
-	restores bool // see [Edit.Restores]
+	restores bool   // see [Edit.Restores]
+	zone     string // see [Edit.Zone]
 }
 
 // IfMatch returns a condition that requires etag or, if etag is empty, that the object does not
@@ -90,6 +91,8 @@ type Edit struct {
 	To   *Place // where the saved object moves, as with [User.Move]; nil if it stays
 	// Restores marks Data as an earlier version. It takes over the answers that other attendees have given since.
 	Restores bool
+	// Zone names the user's time zone, if it is known. A calendar that has none takes it.
+	Zone string
 }
 
 // PutAll atomically saves and deletes several objects with different UIDs, such as the two halves
@@ -116,7 +119,7 @@ func (u *User) edit(t *transaction, id int64, e Edit) error {
 		return u.saveElsewhere(t, at, e.Data, *e.To)
 	}
 
-	_, err = u.save(t, at, e.Data, Condition{restores: e.Restores})
+	_, err = u.save(t, at, e.Data, Condition{restores: e.Restores, zone: e.Zone})
 	return err
 }
 
@@ -151,6 +154,9 @@ func (u *User) revise(t *transaction, at placed, data []byte, cond Condition) (o
 	if o.Summary, err = t.summarize(at.in, data); err != nil {
 		return o, err
 	}
+	if err := t.admit(at.in, &o, cond.zone); err != nil {
+		return o, err
+	}
 	if at.ID != 0 && at.UID != o.UID && at.in.Kind != collection.Cards {
 		return o, refuse(storage.KindExists, UIDConflict{at.Name}, "")
 	}
@@ -168,6 +174,22 @@ func (u *User) revise(t *transaction, at placed, data []byte, cond Condition) (o
 		o.Summary, err = t.summarize(at.in, revised)
 	}
 	return o, err
+}
+
+// errPrivate refuses an object that its author could neither see nor change afterwards.
+var errPrivate = denied("only the calendar's owner sees private events in it; save this one as not private, or in a calendar of your own")
+
+// admit prepares a collection for a valid object that a user saves in it.
+func (t *transaction) admit(c Collection, o *Object, zone string) (err error) {
+	if c.Conceals(*o) {
+		return errPrivate
+	}
+
+	before := c.Properties[collection.PropertyZone]
+	if err = t.adoptZone(c, *o, zone); err == nil && c.Properties[collection.PropertyZone] != before {
+		o.Summary, err = t.summarize(c, o.Data) // its reminder may have moved
+	}
+	return err
 }
 
 // checkUID returns an error if another object has the UID, unless that object is being replaced or
@@ -244,6 +266,10 @@ func (u *User) place(t *transaction, o Object, to Place, leaving placed) (create
 	if err != nil || at.ID != 0 && at.ID == o.ID {
 		return false, cmp.Or(err, denied("the source and destination are the same"))
 	}
+	if at.in.Conceals(o) {
+		return false, errPrivate
+	}
+
 	err = cmp.Or(t.checkUID(at, o.UID, leaving.ID), t.put(at, o.Data, false))
 	if err == nil && leaving.in.Owner == at.in.Owner { // scheduling keeps updating this copy
 		t.change.Puts[len(t.change.Puts)-1].Moved = leaving.ID

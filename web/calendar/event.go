@@ -113,19 +113,10 @@ func (p *page) put(e *entry, object *calendar.Calendar) error {
 }
 
 func (p *page) putAll(in collections.Shown, edits ...groupware.Edit) error {
-	if err := p.adoptZone(in); err != nil {
-		return err
+	for i := range edits {
+		edits[i].Zone = calendar.At(p.handlers.Now().In(p.Zone)).TZID
 	}
 	return p.User.PutAll(p.Context(), in.ID, edits)
-}
-
-// adoptZone sets the owner's zone on a calendar that has none, so that all-day reminders use it.
-func (p *page) adoptZone(c collections.Shown) error {
-	zone := calendar.At(p.handlers.Now().In(p.Zone)).TZID
-	if zone == "" || !c.Own() || c.Properties[collection.PropertyZone] != "" {
-		return nil
-	}
-	return p.User.SetProperties(p.Context(), c.ID, map[string]string{collection.PropertyZone: zone})
 }
 
 func (p *page) remove(e *entry) error {
