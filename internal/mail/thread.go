@@ -20,11 +20,34 @@ import (
 // Trash count only for a message that is in that mailbox itself. A message that was copied to
 // several mailboxes appears once, preferably in the mailbox of the given message.
 func (u *User) Threads(ctx context.Context, refs ...Ref) (map[Ref][]Ref, error) {
+	marked, err := u.MarkedThreads(ctx, refs...)
+
+	threads := make(map[Ref][]Ref, len(marked))
+	for ref, thread := range marked {
+		threads[ref] = thread.Refs
+	}
+	return threads, err
+}
+
+// MarkedThread is a thread, and whether any of its messages is unread or has a star.
+type MarkedThread struct {
+	Refs            []Ref
+	Unseen, Flagged bool
+}
+
+func (t *MarkedThread) add(e mailindex.Entry) {
+	t.Refs = append(t.Refs, Ref{e.Mailbox, e.UID})
+	t.Unseen = t.Unseen || e.Flags&storage.FlagSeen == 0
+	t.Flagged = t.Flagged || e.Flags&storage.FlagFlagged != 0
+}
+
+// MarkedThreads is like [User.Threads], with the marks that a list shows.
+func (u *User) MarkedThreads(ctx context.Context, refs ...Ref) (map[Ref]MarkedThread, error) {
 	visible, err := u.Mailboxes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	threads := make(map[Ref][]Ref, len(refs))
+	threads := make(map[Ref]MarkedThread, len(refs))
 	for _, selection := range Group(refs) {
 		home := visible.ByID(selection.Mailbox)
 		if home.ID == 0 {
@@ -39,7 +62,7 @@ func (u *User) Threads(ctx context.Context, refs ...Ref) (map[Ref][]Ref, error) 
 		if err != nil {
 			return nil, err
 		}
-		members := make(map[string][]Ref, len(entries))
+		members := make(map[string]MarkedThread, len(entries))
 		for id, thread := range entries {
 			members[id] = withoutCopies(thread, home.ID)
 		}
@@ -62,7 +85,7 @@ func (u *User) parentIn(ctx context.Context, mailboxID int64, draft Message) (Re
 	if err != nil {
 		return Ref{}, err
 	}
-	thread, err := u.service.messages(ctx, withoutCopies(entries[draft.ThreadID()], home.ID))
+	thread, err := u.service.messages(ctx, withoutCopies(entries[draft.ThreadID()], home.ID).Refs)
 	if err != nil {
 		return Ref{}, err
 	}
@@ -90,7 +113,7 @@ func threadScope(visible Mailboxes, home Mailbox) mailindex.Scope {
 
 // withoutCopies sorts the entries of a thread, oldest first. It keeps all that are in the mailbox
 // home, and one copy of each other message.
-func withoutCopies(entries []mailindex.Entry, home int64) (refs []Ref) {
+func withoutCopies(entries []mailindex.Entry, home int64) (thread MarkedThread) {
 	slices.SortFunc(entries, func(a, b mailindex.Entry) int {
 		// Content ids grow, so they order the messages of one second.
 		return cmp.Or(a.Date.Compare(b.Date), cmp.Compare(a.Message, b.Message),
@@ -102,10 +125,11 @@ func withoutCopies(entries []mailindex.Entry, home int64) (refs []Ref) {
 	}
 	for _, e := range entries {
 		if e.Mailbox == home || !listed[e.Message] {
-			listed[e.Message], refs = true, append(refs, Ref{e.Mailbox, e.UID})
+			listed[e.Message] = true
+			thread.add(e)
 		}
 	}
-	return refs
+	return thread
 }
 
 // threadIDs returns the thread id of each message that still exists.

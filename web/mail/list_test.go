@@ -225,3 +225,17 @@ func TestSharedConversationKeepsItsRights(t *testing.T) {
 	h.has(h.actOnRow(h.box("bob's INBOX"), 0, "read"), "1 marked as read", `title="2 messages"`)
 	h.lists("/mail/all", "")
 }
+
+func TestRowMarksCoverALongConversation(t *testing.T) {
+	h := newHouse(t)
+	h.put("INBOX", note1("plan", "first", ""))
+	for i := range maxSummarized + 1 {
+		h.put("INBOX", note1("Re: plan", "r"+idText(int64(i)), "<first>"))
+	}
+	h.actOnRow(h.box("INBOX"), 0, "read")
+
+	oldest := messageName(h.boxes["INBOX"].ID, 1)
+	h.act(200, "unread", oldest)
+	h.act(200, "flag", oldest)
+	h.has(h.page(h.box("INBOX")), `class="dot" role="img"`, `value="unflag" aria-pressed="true"`)
+}

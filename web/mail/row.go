@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	maxSummarized = 50 // the newest messages of a thread that its row is made from
+	maxSummarized = 50 // the newest messages of a thread that give its row names and labels
 	maxRowPeople  = 3  // names in a row
 )
 
@@ -75,16 +75,17 @@ func (l *listing) readRows(
 	for i, hits := range page.Rows {
 		l.Rows[i].hits, leads[i] = hits, hits[0]
 	}
-	var threads map[service.Ref][]service.Ref
+	var threads map[service.Ref]service.MarkedThread
 	if l.query.Conversations {
-		if threads, err = u.Threads(ctx, leads...); err != nil {
+		if threads, err = u.MarkedThreads(ctx, leads...); err != nil {
 			return err
 		}
 	}
 	var wanted []service.Ref
 	rowOf := map[service.Ref]*row{}
 	for i, lead := range leads {
-		row, thread := &l.Rows[i], threads[lead]
+		row, thread := &l.Rows[i], threads[lead].Refs
+		row.Unseen, row.Flagged = threads[lead].Unseen, threads[lead].Flagged
 		row.Count, row.Selection = len(thread), conversationName(folders, row.hits, thread)
 		for _, ref := range newestWith(thread, maxSummarized, lead) {
 			wanted, rowOf[ref] = append(wanted, ref), row
