@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -55,12 +54,6 @@ func NewUID() string {
 	rand.Read(b[:])
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80 // a UUID of version 4
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
-
-// Zone returns the zone in which a calendar's dates and floating times are interpreted for
-// reminders and busy time.
-func Zone(c Collection) *time.Location {
-	return cmp.Or(calendar.Location(c.Properties[collection.PropertyZone]), time.UTC)
 }
 
 // Collections returns the collections that the user may read, their own first.
@@ -250,12 +243,11 @@ func (u *User) SetInvitationCalendar(ctx context.Context, id int64) error {
 	if err != nil {
 		return err
 	}
-	keep, err := opening.Decide(ctx, opens)
-	if keep {
-		err = u.store.CloseInvitations(ctx, u.Account.ID)
-	}
-	if err != nil {
-		return err
+	keep := opening.KeepsClosed(ctx)
+	if keep && len(opens) > 0 {
+		if err := u.store.CloseInvitations(ctx, u.Account.ID); err != nil {
+			return err
+		}
 	}
 
 	if err := u.SetProperties(ctx, main.ID, map[string]string{collection.PropertyInvitations: c.Slug}); err != nil {
@@ -283,8 +275,7 @@ func (u *User) opensToDelegates(ctx context.Context, c, main Collection) (all []
 			return nil, err
 		}
 		if seen.Access < collection.Write {
-			all = append(all, opening.Item{Kind: opening.Calendar, Name: c.Name(), Of: u.Account.Address, How: address,
-				Owners: []string{u.Account.Address}})
+			all = append(all, opening.Item{Kind: opening.Calendar, Name: c.Name(), Of: u.Account.Address, How: address})
 		}
 	}
 	return all, err

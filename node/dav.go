@@ -52,23 +52,7 @@ func (n *Node) remind(ctx context.Context, r groupware.Reminder) error {
 func (n *Node) davFeature() feature.Part {
 	return feature.Part{
 		Name:     "DAV",
-		Handlers: n.davHandlers,
+		Handlers: func() map[string]http.Handler { return n.davServer().Handlers() },
 		None:     feature.Operations | feature.Pages | feature.Findings | feature.Jobs,
 	}
-}
-
-// davHandlers tells an owner if a client's choice of the calendar for invitations opens it.
-func (n *Node) davHandlers() map[string]http.Handler {
-	all := n.davServer().Handlers()
-	for pattern, handler := range all {
-		all[pattern] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Method == "PROPPATCH" {
-				ctx, done := n.owners().Watch(r.Context())
-				defer done()
-				r = r.WithContext(ctx)
-			}
-			handler.ServeHTTP(w, r)
-		})
-	}
-	return all
 }

@@ -8,7 +8,6 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
-	"trivet/internal/mail/notice"
 	"trivet/node/control"
 	"trivet/node/sites"
 )
@@ -38,20 +37,7 @@ func (n *Node) dispatched(f feature.Part, name string) control.Operation {
 	case !slices.Contains(f.Once, name):
 		do = n.repeated(do)
 	}
-	return n.caughtUp(n.tellingOwners(n.reach().Reporting(name, do)))
-}
-
-// tellingOwners returns an operation that afterwards tells people what it has opened besides what it named.
-func (n *Node) tellingOwners(do control.Operation) control.Operation {
-	return func(ctx context.Context, body []byte) (any, error) {
-		ctx, done := n.owners().Watch(ctx)
-		defer done()
-		return do(ctx, body)
-	}
-}
-
-func (n *Node) owners() notice.Owners {
-	return notice.Owners{Store: n.Store, Notify: n.outbound.Notify, Log: n.Log}
+	return n.caughtUp(n.reach().Reporting(name, do))
 }
 
 func (n *Node) caughtUp(do control.Operation) control.Operation {

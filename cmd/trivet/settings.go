@@ -26,7 +26,7 @@ func (c nodeCommands) settingsCommand() *cobra.Command {
 		1, 1, nil)
 	apply.Args = cobra.MatchAll(refuseSingleSetting, apply.Args)
 	dryRun := apply.Flags().Bool("dry-run", false, "only show what would change")
-	keepClosed := apply.Flags().Bool("keep-closed", false, "do not open withheld folders, nor calendars, when a colleague's access changes")
+	keepClosed := apply.Flags().Bool("keep-closed", true, "do not open withheld folders, nor calendars, when a colleague's access changes; =false opens")
 	apply.RunE = func(cmd *cobra.Command, args []string) error {
 		text, err := readSettingsText(cmd.InOrStdin(), args[0])
 		if err != nil {
@@ -37,7 +37,7 @@ func (c nodeCommands) settingsCommand() *cobra.Command {
 		if *dryRun {
 			operation = "settings.try"
 		}
-		return cli.Call(c.Invocation, cmd, operation, manifest.Request{Text: string(text), KeepClosed: *keepClosed}, appliedText)
+		return cli.Call(c.Invocation, cmd, operation, manifest.Request{Text: string(text), KeepClosed: keepClosed}, appliedText)
 	}
 
 	cmd := cli.Group("settings", "Export the replicated settings as text, and apply such a text")

@@ -13,7 +13,7 @@ import (
 // Opens returns what a grant would open besides what it names: the folders that the owner has withheld from the
 // colleague, and the calendars that come with the right to send.
 func Opens(ctx context.Context, s *storage.Store, owner, colleague storage.Account, g Grant) (all []opening.Item, err error) {
-	item := opening.Item{Kind: opening.Folder, Of: owner.Address, How: colleague.Address, Owners: []string{owner.Address}}
+	item := opening.Item{Kind: opening.Folder, Of: owner.Address, How: colleague.Address}
 	if g.Mailbox == 0 && g.Rights != "" {
 		folders, err := s.WithheldMailboxes(ctx, owner.ID, colleague.Address, g.Rights)
 		if err != nil {
@@ -27,14 +27,12 @@ func Opens(ctx context.Context, s *storage.Store, owner, colleague storage.Accou
 		return all, nil
 	}
 
-	calendars, calendarsErr := closedCalendars(ctx, s, owner, colleague)
-	delegates, err := s.MailDelegates(ctx, owner.ID)
-	isNew := !slices.ContainsFunc(delegates, func(d storage.Colleague) bool { return d.ID == colleague.ID })
+	calendars, err := closedCalendars(ctx, s, owner, colleague)
 	for _, c := range calendars {
-		item.Kind, item.Name, item.Harmless = opening.Calendar, c.Name(), isNew && c.Objects == 0
+		item.Kind, item.Name = opening.Calendar, c.Name()
 		all = append(all, item)
 	}
-	return all, cmp.Or(calendarsErr, err)
+	return all, err
 }
 
 // closedCalendars returns the calendars that a delegate gets, and to which the colleague cannot write now.
@@ -55,31 +53,18 @@ func closedCalendars(ctx context.Context, s *storage.Store, owner, colleague sto
 	}), cmp.Or(ownErr, err)
 }
 
-// besides holds what a grant would open besides what it names, and whether that stays closed.
-type besides struct {
-	items []opening.Item
-	keep  bool
-	// keepsClosed also covers what is not among the items: a folder that is withheld before the grant is stored,
-	// and a calendar that another share opens for now.
-	keepsClosed bool
-}
+// besides holds what a grant would open besides what it names.
+type besides []opening.Item
 
 // record notes the items of one kind, once their step is stored.
 func (b besides) record(ctx context.Context, kind opening.Kind) {
-	items := slices.DeleteFunc(slices.Clone(b.items), func(i opening.Item) bool { return i.Kind != kind })
-	opening.Record(ctx, items, b.keep)
+	items := slices.DeleteFunc(slices.Clone(b), func(i opening.Item) bool { return i.Kind != kind })
+	opening.Record(ctx, items, opening.KeepsClosed(ctx))
 }
 
-func (u *User) decideBesides(ctx context.Context, colleague storage.Account, g Grant) (b besides, err error) {
-	state := u.service.state
-	if state == nil {
-		return b, nil
+func (u *User) besides(ctx context.Context, colleague storage.Account, g Grant) (besides, error) {
+	if u.service.state == nil {
+		return nil, nil
 	}
-
-	if b.items, err = Opens(ctx, state, u.Account, colleague, g); err == nil {
-		b.keep, err = opening.Decide(ctx, b.items)
-	}
-
-	b.keepsClosed = opening.KeepsClosed(ctx)
-	return b, err
+	return Opens(ctx, u.service.state, u.Account, colleague, g)
 }

@@ -115,13 +115,15 @@ func (u *User) Share(ctx context.Context, g Grant) error {
 // mailboxes that are not shared count as withheld.
 func (u *User) shareWith(ctx context.Context, colleague storage.Account, own Mailboxes, g Grant) error {
 	setsSending, sendingErr := u.setsSending(ctx, g)
-	b, err := u.decideBesides(ctx, colleague, g)
+	b, err := u.besides(ctx, colleague, g)
 	if err := cmp.Or(sendingErr, err); err != nil {
 		return err
 	}
 
-	switch state := u.service.state; {
-	case g.Mailbox == 0 && b.keepsClosed:
+	state := u.service.state
+	keepsClosed := state != nil && opening.KeepsClosed(ctx)
+	switch {
+	case g.Mailbox == 0 && keepsClosed:
 		err = state.ShareOpenMailboxes(ctx, u.Account.ID, g.Address, g.Rights)
 	case g.Mailbox == 0 && state != nil:
 		err = state.ShareAccount(ctx, u.Account.ID, g.Address, g.Rights)
@@ -135,8 +137,8 @@ func (u *User) shareWith(ctx context.Context, colleague storage.Account, own Mai
 	b.record(ctx, opening.Folder) // they are open even if the next step fails
 
 	switch {
-	case g.Delegate && b.keepsClosed:
-		err = u.service.state.AddMailSender(ctx, u.Account.ID, colleague.ID)
+	case g.Delegate && keepsClosed:
+		err = state.AddMailSender(ctx, u.Account.ID, colleague.ID)
 	case setsSending:
 		err = u.service.setDelegate(ctx, u.Account.ID, colleague.ID, g.Delegate)
 	}

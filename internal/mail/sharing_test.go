@@ -23,7 +23,7 @@ func TestFailedGrantRecordsOnlyWhatItHasOpened(t *testing.T) {
 	f.share(MayRead, "INBOX")
 	grant, _ := GrantAt("send", f.bob.Account.Address, 0)
 
-	ctx, log := opening.Collect(f.ctx)
+	ctx, log := opening.Collect(opening.KeepClosed(f.ctx, new(false)))
 	f.wantError("share", f.ann.Share(ctx, grant), errNoDelegates)
 	f.want("calendars that were opened", log.Opened(opening.Calendar), []string{})
 	f.want("folders that were opened", len(log.Opened(opening.Folder)), len(must(f.Mailboxes(f.ctx, f.ann.Account.ID)))-1)
@@ -52,7 +52,7 @@ func TestFolderThatIsWithheldDuringAGrantStaysClosed(t *testing.T) {
 	f.Must(f.ann.Share(f.ctx, Grant{Address: bob, Rights: MayRead}))
 
 	f.Attach(overtaken{f, func() { f.share("", "Archive") }})
-	f.Must(f.ann.Share(opening.KeepClosed(f.ctx, true), Grant{Address: bob, Rights: MayEdit}))
+	f.Must(f.ann.Share(f.ctx, Grant{Address: bob, Rights: MayEdit}))
 
 	rights := must(f.ann.Shares(f.ctx))[0].Rights
 	f.want("rights on the withheld folder", rights[f.mailbox(f.ann, "Archive")], storage.Rights(""))

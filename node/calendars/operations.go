@@ -30,8 +30,8 @@ type Request struct {
 	Invitations bool `json:"invitations,omitempty"`
 	// Silent removes a calendar without cancelling or declining its meetings.
 	Silent bool `json:"silent,omitempty"`
-	// KeepClosed keeps a calendar that gets the invitations from the account's delegates.
-	KeepClosed bool `json:"keep_closed,omitempty"`
+	// KeepClosed keeps a calendar that gets the invitations from the account's delegates, unless it is false.
+	KeepClosed *bool `json:"keep_closed,omitempty"`
 }
 
 // Subject returns the command name and operation prefix for a kind of collection.

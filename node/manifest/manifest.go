@@ -113,7 +113,7 @@ type Step struct {
 type (
 	Request struct {
 		Text       string `json:"text"`
-		KeepClosed bool   `json:"keep_closed,omitempty"`
+		KeepClosed *bool  `json:"keep_closed,omitempty"`
 	}
 	Applied struct {
 		Changes []Step `json:"changes"`
@@ -244,9 +244,9 @@ func (a *Applier) trySettings(ctx context.Context, in Request) (Applied, error) 
 		return plan, err
 	}
 
-	ctx, log := opening.Collect(ctx)
+	ctx, log := opening.Collect(opening.KeepClosed(ctx, in.KeepClosed))
 	opens, err := a.opensOf(ctx, plan.Changes)
-	opening.Record(ctx, opens, in.KeepClosed)
+	opening.Record(ctx, opens, opening.KeepsClosed(ctx))
 
 	plan.DryRun, plan.Result = true, log.Result()
 	return plan, err
@@ -267,14 +267,6 @@ func (a *Applier) applySettings(ctx context.Context, in Request) (Applied, error
 	}
 
 	ctx, log := opening.Collect(opening.KeepClosed(ctx, in.KeepClosed))
-	opens, err := a.opensOf(ctx, plan.Changes)
-	if err == nil {
-		_, err = opening.Decide(ctx, opens) // a page asks before the first step
-	}
-	if err != nil {
-		return out, err
-	}
-
 	operations := a.all()
 	for _, s := range plan.Changes {
 		_, err := operations[s.Operation](ctx, s.Input)

@@ -10,7 +10,6 @@ import (
 
 	"trivet/hosting"
 	"trivet/internal/app/workers"
-	"trivet/internal/mail/notice"
 	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/storage"
@@ -38,8 +37,7 @@ func (s *Service) Deploy(
 	ctx context.Context, name, environment string, keepClosed bool, zip io.Reader,
 ) (_ *Result, err error) {
 	defer func() { s.parts.Journal.NoteChange(journal.Actor(ctx), "site.deploy", name, err) }()
-	ctx, done := notice.Owners{Store: s.Store, Notify: s.parts.Outbound.Notify, Log: s.Log}.Watch(s.Dispatcher.Begin(ctx))
-	defer done()
+	ctx = s.Dispatcher.Begin(ctx)
 
 	site, err := s.Authorize(ctx, name, storage.SiteDeployer)
 	if err := cmp.Or(err, CheckEnvironment(&environment)); err != nil {

@@ -26,22 +26,15 @@ func decide(ctx context.Context, keep bool, opens []opening.Item) (bool, error) 
 		return false, nil
 	}
 
-	_, err := opening.Decide(ctx, opens)
+	err := opening.Ask(ctx, opens)
 	return err == nil, err
 }
 
 // openings returns those notes of the hosting server that say how an environment opens.
 func openings(site *storage.Site, environment string, notes []string) (all []opening.Item) {
-	var owners []string
-	for _, m := range site.Members {
-		if m.Role == storage.SiteOwner {
-			owners = append(owners, m.Address)
-		}
-	}
-
 	for _, note := range notes {
 		if how, wider := strings.CutPrefix(note, opening.Wider); wider {
-			all = append(all, opening.Item{Kind: opening.Site, Name: site.Name, Of: environment, How: how, Owners: owners})
+			all = append(all, opening.Item{Kind: opening.Site, Name: site.Name, Of: environment, How: how})
 		}
 	}
 	return all

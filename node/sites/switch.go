@@ -10,7 +10,6 @@ import (
 
 	"trivet/hosting/sitelog"
 	"trivet/internal/app/workers"
-	"trivet/internal/base/opening"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/journal"
@@ -126,7 +125,6 @@ func (s *Service) switchTo(ctx context.Context, to Switch, environment string, n
 	s.LogOf(site.ID).Add(sitelog.Entry{Environment: environment, Level: sitelog.Info,
 		Text: fmt.Sprintf("switched to deployment %d by %s", number, by)})
 	s.logWarnings(site, environment, wider)
-	opening.Record(ctx, openings(site, environment, wider), false)
 	result.Notes = slices.Concat(wider, result.Notes)
 	return result, nil
 }

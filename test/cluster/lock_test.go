@@ -85,7 +85,7 @@ func TestLock(t *testing.T) {
 	v.must(json.Unmarshal(v.run("account lock $address"), &locked))
 	want := "{1 1 1 1 1 1 [{forward thief@other.example } {rule #1 forward thief@other.example, stop} " +
 		"{folder-share INBOX admin@test.example: eilrstw} " +
-		"{delegate admin@test.example with the calendar} {collection-share Work admin@test.example: read} " +
+		"{delegate admin@test.example } {collection-share Work admin@test.example: read} " +
 		"{device 127.0.1.1/32 } {database-grant own admin@test.example: read} " +
 		"{site-role ann ann@test.example: owner}]}"
 	if got := fmt.Sprint(locked); got != want {

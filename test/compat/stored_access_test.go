@@ -12,7 +12,7 @@ func storeAccess(n *harness.Node) {
 	o := harness.Office{Node: n}
 	o.Run("account add " + storedBoss + " --password-stdin")
 	o.Run("account add " + storedAide + " --password-stdin")
-	o.Run("account access add " + storedBoss + " " + storedAide + " send")
+	o.Run("account access add " + storedBoss + " " + storedAide + " send --keep-closed=false")
 	o.IMAP(storedBoss, password, "CREATE Salaries", "DELETEACL Salaries "+storedAide)
 
 	o.Run("account access add " + storedBoss + " " + storedAide + " send --keep-closed")

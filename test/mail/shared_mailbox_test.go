@@ -63,10 +63,8 @@ func TestSharedMailboxPassesOnWithoutItsWithheldFolders(t *testing.T) {
 	if got := string(n.Command("", "account", "access", "list", info)); !strings.Contains(got, `"delegate","name":"`+fay) {
 		t.Errorf("got %s, want Fay as a delegate", got)
 	}
-	for _, warns := range []bool{true, false} {
-		if got := string(n.Plain("account", "access", "add", info, fay, "send")); strings.Contains(got, `the folder "HR"`) != warns {
-			t.Errorf("got %s, want a warning about HR: %t", got, warns)
-		}
+	if got := string(n.Plain("account", "access", "add", info, fay, "send")); !strings.Contains(got, `kept closed: the folder "HR"`) {
+		t.Errorf("got %s, want HR to stay closed", got)
 	}
 }
 

@@ -19,9 +19,8 @@ import (
 )
 
 const (
-	accessOwner  = "ann@a.example"
-	accessSite   = "home.example"
-	openedNotice = "A change of access has opened more"
+	accessOwner = "ann@a.example"
+	accessSite  = "home.example"
 )
 
 var (
@@ -48,8 +47,7 @@ type accessChange struct {
 	name, result string
 	names        func(sight) bool // what it opens by its own words
 	closes       func(sight) bool
-	keepsClosed  bool
-	ownerAsked   bool // on a page
+	opens        bool // it asks to open more
 }
 
 func newAccessWorld(t *testing.T) *accessWorld {
@@ -100,10 +98,6 @@ func (w *accessWorld) look() map[sight]bool {
 	return seen
 }
 
-func (w *accessWorld) notices() int {
-	return strings.Count(w.IMAP(accessOwner, password, "EXAMINE INBOX", "UID FETCH 1:* ENVELOPE"), openedNotice)
-}
-
 func (w *accessWorld) pick(all ...string) string { return all[w.IntN(len(all))] }
 
 func (w *accessWorld) file(text string) string {
@@ -113,9 +107,7 @@ func (w *accessWorld) file(text string) string {
 }
 
 func (w *accessWorld) command(c *accessChange, args ...string) {
-	if c.keepsClosed {
-		args = append(args, "--keep-closed")
-	} else if args[0] == "site" {
+	if c.opens {
 		args = append(args, "--keep-closed=false")
 	}
 	c.name, c.result = strings.Join(args, " "), string(w.Plain(args...))
@@ -126,9 +118,9 @@ func (w *accessWorld) page(c *accessChange, v harness.Visitor, path, form string
 	before := w.look()
 	answer := v.Post(path, form)
 	c.name, c.result = path+" "+form, html.UnescapeString(answer)
-	c.ownerAsked = v.Client == w.owner.Client
 	if !strings.Contains(c.result, "data-question") {
 		w.Has(c.result, "200 OK")
+		c.opens = false // only a question lets a page open more
 		return
 	}
 
@@ -137,7 +129,7 @@ func (w *accessWorld) page(c *accessChange, v harness.Visitor, path, form string
 	}
 
 	_, question, _ := strings.Cut(answer, "data-question")
-	again := url.Values{"opening": {map[bool]string{true: "keep", false: "open"}[c.keepsClosed]}}
+	again := url.Values{"opening": {map[bool]string{false: "keep", true: "open"}[c.opens]}}
 	for _, field := range regexp.MustCompile(`type="hidden" name="([^"]*)" value="([^"]*)"`).FindAllStringSubmatch(question, -1) {
 		again.Add(field[1], html.UnescapeString(field[2]))
 	}
@@ -149,7 +141,7 @@ func (w *accessWorld) grant(before map[sight]bool) accessChange {
 	isFirst := !strings.Contains(w.Run("account access list "+accessOwner), `"account-share","name":"`+who) &&
 		!slices.ContainsFunc(accessFolders, func(f string) bool { return before[sight{who, f}] })
 
-	c := accessChange{keepsClosed: w.IntN(2) == 0,
+	c := accessChange{opens: w.IntN(2) == 0,
 		names: func(s sight) bool { return isFirst && s.who == who && slices.Contains(accessFolders, s.what) }}
 	settings := fmt.Sprintf("[account.'%s'.access]\n'%s' = '%s'\n", accessOwner, who, level)
 
@@ -157,7 +149,7 @@ func (w *accessWorld) grant(before map[sight]bool) accessChange {
 	case 0:
 		w.command(&c, "account", "access", "add", accessOwner, who, level)
 	case 1:
-		var dry accessChange
+		dry := accessChange{opens: c.opens}
 		w.command(&dry, "settings", "apply", w.file(settings), "--dry-run")
 		w.command(&c, "settings", "apply", w.file(settings))
 		for line := range strings.Lines(c.result) {
@@ -215,7 +207,7 @@ func (w *accessWorld) shareCalendar(map[sight]bool) accessChange {
 
 func (w *accessWorld) chooseInvitations(map[sight]bool) (c accessChange) {
 	name := w.pick(accessCalendars...)
-	c.keepsClosed = w.IntN(2) == 0
+	c.opens = w.IntN(2) == 0
 	if w.IntN(2) == 0 {
 		w.command(&c, "calendar", "set", accessOwner, name, "--invitations")
 	} else {
@@ -226,7 +218,7 @@ func (w *accessWorld) chooseInvitations(map[sight]bool) (c accessChange) {
 
 func (w *accessWorld) replaceRules(map[sight]bool) (c accessChange) {
 	rules := w.pick(accessRules...)
-	c.keepsClosed = w.IntN(2) == 0
+	c.opens = w.IntN(2) == 0
 	if w.IntN(2) == 0 {
 		w.command(&c, "site", "configure", "home", "--rules", w.file(rules))
 	} else {
@@ -249,7 +241,7 @@ func (w *accessWorld) judge(c accessChange, before, after map[sight]bool) (opene
 		case open && c.closes != nil && c.closes(s):
 			w.T.Errorf("%s: %v is still open", c.name, s)
 		case !open || before[s] || c.names != nil && c.names(s):
-		case c.keepsClosed:
+		case !c.opens:
 			w.T.Errorf("%s: %v was to stay closed", c.name, s)
 		case !strings.Contains(c.result, words):
 			w.T.Errorf("%s: %v has opened, but the result does not name it:\n%.2000s", c.name, s, c.result)
@@ -281,23 +273,17 @@ func TestChangesOfAccessKeepTheirWord(t *testing.T) {
 		w.grant, w.grant, w.grant, w.revoke, w.withhold, w.withhold, w.shareCalendar, w.shareCalendar, w.chooseInvitations, w.replaceRules,
 	}
 
-	before, told, surprises := w.look(), 0, 0
+	before, surprises := w.look(), 0
 	for step := 0; step < steps && !t.Failed(); step++ {
 		c := changes[w.IntN(len(changes))](before)
-		after, notices := w.look(), w.notices()
+		after := w.look()
 		openedMore := w.judge(c, before, after)
 		w.listsEveryReader(after)
-
-		// A grant can also give more rights on something that was readable, which look does not see.
-		mayTell := !c.ownerAsked && !c.keepsClosed && regexp.MustCompile(`also open|drop or relax`).MatchString(c.result)
-		if got := notices - told; got > 1 || got == 1 && !mayTell || got == 0 && openedMore && !c.ownerAsked {
-			t.Errorf("%s: the owner got %d messages; it opened more than it named: %t", c.name, got, openedMore)
-		}
 
 		if openedMore {
 			surprises++
 		}
-		before, told = after, notices
+		before = after
 	}
 	if surprises == 0 {
 		t.Error("no change opened more than it named, so the rule was not tried")

@@ -22,10 +22,7 @@ func TestBrowserAsksBeforeItOpensMore(t *testing.T) {
 	b.URL = w.URL("")
 	b.Open("/admin/accounts/" + accessOwner)
 	b.LogIn("admin@"+domain, password)
-	b.Send("access-add", `The folder "Salaries"`, "colleague", eve, "level", "edit")
-	b.Shots("opening-folder")
-	b.Turn("take the proposal", browser.Click("[data-question] .primary"))
-	b.Text("Access granted")
+	b.Send("access-add", "Access granted", "colleague", eve, "level", "edit")
 	b.Text("With exceptions")
 	w.Has(w.IMAP(eve, password, `LIST "" *`, `MYRIGHTS "Other Users/`+accessOwner+`/Projects"`), "!Salaries", "Projects", "eikl")
 
@@ -56,7 +53,6 @@ func TestDeploymentThatOpensASiteWaitsForAnAnswer(t *testing.T) {
 
 	admin.Post(harness.SiteWebmail+"/sites/club/overview", "do=rollback&on=production&to=2&opening=open").Is(200, "access is wider")
 	visitor.Get("/").Is(200, "two")
-	harness.Office{Node: n}.Arrives("ann@"+domain, openedNotice)
 }
 
 func TestDepartureOpensOnlyWhatItNames(t *testing.T) {
@@ -67,10 +63,6 @@ func TestDepartureOpensOnlyWhatItNames(t *testing.T) {
 	w.Run("calendar share " + accessOwner + " Family staff@a.example read")
 	w.Run("account access add " + accessOwner + " " + fay + " read")
 	w.IMAP(accessOwner, password, "DELETEACL Salaries "+fay)
-
-	form := "do=account-offboard&sure=1&access=1&address=" + accessOwner + "&successor=" + fay
-	w.Has(w.admin.Post("/admin/accounts/"+accessOwner, form), "409 ", "Salaries")
-	w.Has(w.IMAP(accessOwner, password), "!NO ") // asking has locked nobody out
 
 	result := string(w.Plain("account", "offboard", accessOwner, fay, "--no-access"))
 	w.Has(result, `"Calendar" (`+eve+`): stays`, `"Family" (staff@a.example): passes`)
@@ -83,7 +75,8 @@ func TestDepartureOpensOnlyWhatItNames(t *testing.T) {
 	w.Run("calendar list "+fay, `"name":"Family"`)
 	w.Has(w.dav(fay, "PUT", "shared~"+w.calendars["Family"]+"/new.ics", harness.DAVEvent("new", "DTSTART:20400102T100000Z")), "201 ")
 
-	w.Run("account offboard "+accessOwner+" "+fay+" --keep-closed", `"kept_closed":["the folder \"Salaries\"`)
+	w.Run("account offboard "+accessOwner+" "+fay, `"kept_closed":["the folder \"Salaries\"`)
+	w.Has(w.admin.Post("/admin/accounts/"+accessOwner, "do=account-offboard&sure=1&access=1&address="+accessOwner+"&successor="+fay), "200 ")
 	w.Has(w.IMAP(fay, password, `LIST "" *`), "Projects", "!Salaries")
 }
 
@@ -99,7 +92,7 @@ func TestShareOfAllFoldersShowsThatSomeAreWithheld(t *testing.T) {
 		n.Run(list, `"detail":"edit","partial":true`)
 		n.Has(string(n.Plain("account", "show", accessOwner)), "account-share (with exceptions)")
 
-		n.Run("account access add " + accessOwner + " " + eve + " edit")
+		n.Run("account access add " + accessOwner + " " + eve + " edit --keep-closed=false")
 		n.Run(list, "!partial")
 	}
 }
@@ -107,7 +100,7 @@ func TestShareOfAllFoldersShowsThatSomeAreWithheld(t *testing.T) {
 func TestShareAfterRemovalNamesTheFoldersThatOpen(t *testing.T) {
 	t.Parallel()
 	const eve = "eve@a.example"
-	const add, remove = "account access add " + accessOwner + " " + eve + " read --keep-closed",
+	const add, remove = "account access add " + accessOwner + " " + eve + " read",
 		"account access remove " + accessOwner + " " + eve
 	n := harness.NewOffice(t, accessOwner, eve)
 	n.Run(add)
@@ -116,9 +109,6 @@ func TestShareAfterRemovalNamesTheFoldersThatOpen(t *testing.T) {
 
 	n.Run(remove)
 	n.Run(add, `"opened":[`, `"Salaries"`, "!kept_closed")
-
-	n.Run(remove)
-	n.Has(string(n.Plain(strings.Fields(add)...)), "no folder counts as withheld", `"Salaries"`)
 }
 
 func TestRenamedInboxStaysWithheld(t *testing.T) {
@@ -138,7 +128,7 @@ func TestSenderWhoIsKeptOutDependsOnOtherShares(t *testing.T) {
 	const fay = "fay@a.example"
 	w := newAccessWorld(t)
 	w.Run("calendar share " + accessOwner + " Calendar staff@a.example write")
-	w.Run("account access add " + accessOwner + " " + fay + " send --keep-closed")
+	w.Run("account access add " + accessOwner + " " + fay + " send")
 
 	w.Run("calendar share " + accessOwner + " Calendar staff@a.example none")
 	if w.look()[sight{fay, "Calendar"}] {
@@ -146,14 +136,17 @@ func TestSenderWhoIsKeptOutDependsOnOtherShares(t *testing.T) {
 	}
 }
 
-func TestClientThatMovesInvitationsTellsTheOwner(t *testing.T) {
+func TestClientThatMovesInvitationsOpensNoCalendar(t *testing.T) {
 	t.Parallel()
 	w := newAccessWorld(t)
-	w.Run("account access add "+accessOwner+" eve@a.example send", `"opens":["the calendar \"Calendar\"`)
+	w.Run("account access add "+accessOwner+" eve@a.example send --keep-closed=false", `"opens":["the calendar \"Calendar\"`)
 	w.Has(w.dav(accessOwner, "PROPPATCH", "inbox/", `<propertyupdate xmlns="DAV:"><set><prop>
 		<schedule-default-calendar-URL xmlns="urn:ietf:params:xml:ns:caldav"><href xmlns="DAV:">/dav/calendars/`+accessOwner+`/Family/</href>
 		</schedule-default-calendar-URL></prop></set></propertyupdate>`), "207 ")
-	w.Wait("two messages", func() bool { return w.notices() == 2 })
+
+	if now := w.look(); now[sight{"eve@a.example", "Family"}] || !now[sight{"eve@a.example", "Calendar"}] {
+		t.Errorf("got %v, want Eve to read only the default calendar", now)
+	}
 }
 
 func TestOrganizerHearsOfADeclinedRoom(t *testing.T) {

@@ -23,7 +23,7 @@ func TestBrowserSharedMailboxIsAddedAndRemoved(t *testing.T) {
 
 	n.Command("", "alias", "add", "sales@"+domain, info)
 	b.Open("/admin/accounts/" + info + "?open=access")
-	b.Text("Read, organise and send, with the calendar")
+	b.Text("Read, organise and send")
 	b.Shots("shared-mailbox-access")
 
 	b.Send("token-add", "Copy it now", "name", "laptop")

@@ -91,6 +91,7 @@ func (f firm) meetings() {
 	}
 
 	f.admin.share("info", "ann", "send")
+	f.Run("calendar share info@a.example Calendar ann@a.example write")
 	f.Has(f.plan("bob", "calendar/visit.ics", "Visit", 14, "info"), "201 ")
 	f.accept("ann", "info", "Visit")
 	f.Has(f.dav("bob", "GET", "calendar/visit.ics", ""), "ACCEPTED", "!ann@")

@@ -323,12 +323,7 @@ func (b inBrowser) addGroup(name, member string) {
 
 func (b inBrowser) share(mailbox, colleague, level string) {
 	b.openAccount(mailbox)
-	b.Send("access-add", "", "colleague", staff(colleague), "level", level)
-	b.Until(`/Access granted|This opens more/.test(document.body.innerText)`)
-	if strings.Contains(b.TextOf("body"), "This opens more") { // a calendar that has events
-		b.Turn("open it too", browser.Click("[data-question] .danger"))
-	}
-	b.Text("Access granted")
+	b.Send("access-add", "Access granted", "colleague", staff(colleague), "level", level)
 }
 
 func (b inBrowser) setAway(name, text string) {

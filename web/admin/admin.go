@@ -15,7 +15,6 @@ import (
 
 	"trivet/internal/base/concurrent"
 	"trivet/internal/base/crypt"
-	"trivet/internal/base/opening"
 	"trivet/internal/mail/route"
 	"trivet/storage"
 	"trivet/web"
@@ -308,7 +307,7 @@ func (a *Admin) do(w http.ResponseWriter, c *call, section *section) error {
 	if err == nil {
 		err = c.run(act, f)
 	}
-	if errors.As(err, new(*web.Question)) || errors.As(err, new(*opening.Question)) {
+	if errors.As(err, new(*web.Question)) {
 		return err
 	}
 	if err != nil {
@@ -347,8 +346,7 @@ func (c *call) run(act action, f form) error {
 	}
 
 	var changes []route.Change
-	ctx := opening.FromPage(c.req.Context(), c.Account.Address, f.Values)
-	err = c.ops.Operate(route.Collect(ctx, &changes), c.Account, act.op, in, &c.Result)
+	err = c.ops.Operate(route.Collect(c.req.Context(), &changes), c.Account, act.op, in, &c.Result)
 	c.noteReach(changes)
 	return err
 }

@@ -12,7 +12,6 @@ import (
 
 	"trivet/dav/migrate"
 	"trivet/groupware"
-	"trivet/internal/base/opening"
 	"trivet/internal/base/sidebar"
 	"trivet/storage/collection"
 	"trivet/web"
@@ -163,7 +162,7 @@ func (p *page) change() (err error) {
 	case "save":
 		err = p.User.SetProperties(ctx, id, p.properties())
 	case "invitations":
-		err = p.User.SetInvitationCalendar(opening.FromPage(ctx, p.Account.Address, p.PostForm), id)
+		err = p.User.SetInvitationCalendar(ctx, id)
 	case "share":
 		return p.share()
 	case "publish", "unpublish":

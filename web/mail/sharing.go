@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 
-	"trivet/internal/base/opening"
 	service "trivet/internal/mail"
 	"trivet/internal/mail/acl"
 	"trivet/storage"
@@ -53,7 +52,7 @@ func (m *settingsPages) changeSharing(r *http.Request, v *web.Visit) error {
 		}
 	}
 
-	err := m.user(v).Share(opening.FromPage(r.Context(), v.Account.Address, r.PostForm), grant)
+	err := m.user(v).Share(r.Context(), grant)
 	if errors.Is(err, service.ErrNoColleague) {
 		return web.Refusal(storage.KindInvalid, "mail.problem-colleague", grant.Address)
 	}

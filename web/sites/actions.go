@@ -102,7 +102,7 @@ func (p *pages) act(w http.ResponseWriter, r *http.Request, v *web.Visit) error 
 	}
 
 	var o outcome
-	ctx := opening.FromPage(r.Context(), v.Account.Address, r.PostForm)
+	ctx := opening.FromPage(r.Context(), r.PostForm)
 	err := p.backend.Operate(ctx, v.Account, "site."+action, in, &o)
 	return p.conclude(w, r, v, back, o, err)
 }
@@ -145,7 +145,7 @@ func (p *pages) upload(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 		return p.render(w, r, v, outcome{}, web.Refusal(storage.KindInvalid, "sites.choose-zip"))
 	}
 	var o outcome
-	result, err := p.backend.Deploy(opening.FromPage(r.Context(), v.Account.Address, nil), v.Account, r.PathValue("site"), environment, true, zip)
+	result, err := p.backend.Deploy(opening.FromPage(r.Context(), nil), v.Account, r.PathValue("site"), environment, true, zip)
 	if err == nil {
 		err = json.Unmarshal(result, &o)
 	}

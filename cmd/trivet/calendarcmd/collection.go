@@ -133,7 +133,7 @@ func (c commands) set() *cobra.Command {
 	var invitations, keepClosed bool
 	cmd := c.command("set ADDRESS NAME", "Change a calendar, or make its account a room", 2,
 		func(cmd *cobra.Command, in calendars.Request, _ []string) error {
-			in.Properties, in.Invitations, in.KeepClosed = map[string]string{}, invitations, keepClosed
+			in.Properties, in.Invitations, in.KeepClosed = map[string]string{}, invitations, &keepClosed
 			for name := range flags {
 				if flag := cmd.Flag(name); flag.Changed {
 					in.Properties[name] = flag.Value.String()
@@ -145,7 +145,7 @@ func (c commands) set() *cobra.Command {
 		cmd.Flags().String(name, "", usage)
 	}
 	cmd.Flags().BoolVar(&invitations, "invitations", false, "put new invitations into this calendar")
-	cmd.Flags().BoolVar(&keepClosed, "keep-closed", false, "with --invitations: do not open it to those who may send as the account")
+	cmd.Flags().BoolVar(&keepClosed, "keep-closed", true, "with --invitations: do not open it to those who may send as the account; =false opens")
 	return cmd
 }
 

@@ -1,16 +1,10 @@
-// Package opening has the rule for a change of access that opens more than it names.
-//
-// Before it stores anything, such a change gives [Decide] what it would open, and afterwards it calls [Record].
-// The entrance has put its choice into the context: a page asks first ([FromPage]), and all others go ahead unless
-// they have a flag ([KeepClosed]). Results name what was recorded, and the owners get a message about it.
+// Package opening has the rule for a change of access that would open more than it names: it does without that, or is
+// refused, unless the request has keep_closed=false. The change then calls [Record], and its result names both.
 package opening
 
 import (
 	"context"
 	"fmt"
-	"maps"
-	"net/url"
-	"slices"
 	"strings"
 	"sync"
 )
@@ -21,7 +15,7 @@ const Level = 19
 // Wider begins each note on a way in which a site admits more visitors.
 const Wider = "access is wider: "
 
-// Kind is a kind of thing that can be opened. Pages and notices need the message "opening.KIND".
+// Kind is a kind of thing that can be opened.
 type Kind string
 
 // The kinds.
@@ -38,11 +32,7 @@ type Item struct {
 	// Of is the owner's address, or a site's environment.
 	Of string
 	// How is the colleague who gets access, or the way in which a site opens.
-	How    string
-	Owners []string
-	// Harmless is set for an empty calendar that comes with a new right to send. It is named, but is no reason
-	// for a question or a message.
-	Harmless bool
+	How string
 }
 
 func (i Item) String() string {
@@ -52,52 +42,19 @@ func (i Item) String() string {
 	return fmt.Sprintf("the %s %q of %s, to %s", i.Kind, i.Name, i.Of, i.How)
 }
 
-// The form field with the answer to a [Question], and its values.
-const (
-	field      = "opening"
-	answerKeep = "keep"
-	answerOpen = "open"
-)
+type opensKey struct{}
 
-type choice struct {
-	keep, ask bool
-	informed  string // who has seen the question
-	form      url.Values
-}
-
-type choiceKey struct{}
-
-// KeepClosed returns the context for a request that has the flag, if keep is set.
-func KeepClosed(ctx context.Context, keep bool) context.Context {
-	if !keep {
+// KeepClosed returns the context for a request with its keep_closed, which is true unless it is given. A step of a
+// larger request keeps that request's value.
+func KeepClosed(ctx context.Context, given *bool) context.Context {
+	if given == nil {
 		return ctx
 	}
-	return context.WithValue(ctx, choiceKey{}, choice{keep: true})
+	return context.WithValue(ctx, opensKey{}, !*given)
 }
 
-// KeepsClosed reports whether a request has the flag, or that answer to a [Question].
-func KeepsClosed(ctx context.Context) bool {
-	c, _ := ctx.Value(choiceKey{}).(choice)
-	return c.keep
-}
-
-// FromPage returns the context for a visitor's form, which may have the answer to a [Question].
-func FromPage(ctx context.Context, visitor string, form url.Values) context.Context {
-	answer := form.Get(field)
-	return context.WithValue(ctx, choiceKey{}, choice{answer == answerKeep, answer != answerKeep && answer != answerOpen, visitor, form})
-}
-
-// Question is the error of a change that has stored nothing, because the visitor of a page must be asked.
-type Question struct {
-	Items []Item
-	// Inseparable says that only leaving out the whole change keeps them closed.
-	Inseparable bool
-	// Path and Form repeat the change. An empty path is that of the request.
-	Path string
-	Form url.Values
-}
-
-func (q *Question) Error() string { return "this would also open " + Describe(q.Items) }
+// KeepsClosed reports whether a change must keep closed what it does not name.
+func KeepsClosed(ctx context.Context) bool { return ctx.Value(opensKey{}) != true }
 
 // Describe lists items in one line.
 func Describe(items []Item) string { return strings.Join(texts(items), "; ") }
@@ -107,17 +64,6 @@ func texts(items []Item) (all []string) {
 		all = append(all, i.String())
 	}
 	return all
-}
-
-// Decide reports whether a change must keep closed what it would open. Its only error is a [*Question].
-func Decide(ctx context.Context, items []Item) (keep bool, _ error) {
-	c, _ := ctx.Value(choiceKey{}).(choice)
-	if c.ask && slices.ContainsFunc(items, func(i Item) bool { return !i.Harmless }) {
-		form := maps.Clone(c.form)
-		delete(form, field)
-		return false, &Question{Items: items, Form: form}
-	}
-	return c.keep && len(items) > 0, nil
 }
 
 // Log collects what the changes of a request have opened or kept closed.
@@ -137,7 +83,7 @@ func Collect(ctx context.Context) (context.Context, *Log) {
 	return context.WithValue(ctx, logKey{}, l), l
 }
 
-// Record notes the items of a change that is stored, with the result of [Decide].
+// Record notes what a stored change has opened, or kept closed.
 func Record(ctx context.Context, items []Item, kept bool) {
 	for l, _ := ctx.Value(logKey{}).(*Log); l != nil; l = l.outer {
 		l.mu.Lock()
@@ -160,29 +106,10 @@ func (l *Log) Opened(kind Kind) (names []string) {
 	return names
 }
 
-// Untold returns, for each owner who has not been asked, what was opened. It returns nothing for a step of a
-// larger request, so that the request sends one message.
-func (l *Log) Untold(ctx context.Context) map[string][]Item {
-	if l.outer != nil {
-		return nil
-	}
-
-	c, _ := ctx.Value(choiceKey{}).(choice)
-	byOwner := map[string][]Item{}
-	for _, i := range l.opened {
-		for _, owner := range i.Owners {
-			if !i.Harmless && owner != c.informed {
-				byOwner[owner] = append(byOwner[owner], i)
-			}
-		}
-	}
-	return byOwner
-}
-
 // Result is the part of an operation's result that names what it opens.
 type Result struct {
 	Opens []string `json:"opens,omitempty" help:"what the change opens besides what it names"`
-	Kept  []string `json:"kept_closed,omitempty" help:"what keep_closed has kept closed"`
+	Kept  []string `json:"kept_closed,omitempty" help:"what it would have opened with keep_closed=false"`
 }
 
 // Result describes what was recorded.
@@ -191,14 +118,14 @@ func (l *Log) Result() Result { return Result{texts(l.opened), texts(l.kept)} }
 // OpeningNotes returns the lines that a command prints on standard error.
 func (r Result) OpeningNotes() (lines []string) {
 	for _, text := range r.Opens {
-		lines = append(lines, "warning: this also opens "+text)
+		lines = append(lines, "this also opens "+text)
 	}
-	if len(lines) > 0 {
-		lines = append(lines, "with --keep-closed, a change leaves such things closed")
-	}
-
 	for _, text := range r.Kept {
 		lines = append(lines, "kept closed: "+text)
+	}
+
+	if len(r.Kept) > 0 {
+		lines = append(lines, "to open that too, add --keep-closed=false")
 	}
 	return lines
 }

@@ -28,7 +28,7 @@ type (
 		Colleague  string `json:"colleague"`
 		Level      string `json:"level"`
 		Folder     string `json:"folder,omitempty" help:"share only this folder, to read or edit"`
-		KeepClosed bool   `json:"keep_closed,omitempty" help:"do not open the folders that were withheld from the colleague, nor a calendar"`
+		KeepClosed *bool  `json:"keep_closed,omitempty" default:"true" help:"do not open the folders that were withheld from the colleague, nor a calendar; =false opens"`
 	}
 )
 
@@ -95,7 +95,7 @@ func (p Accounts) grantAccess(ctx context.Context, in AccessRequest) (out Grante
 	ctx, log := opening.Collect(opening.KeepClosed(ctx, in.KeepClosed))
 	var unprotected []string
 	out.View, err = p.change(ctx, in.Address, func(v View) (err error) {
-		if in.KeepClosed && in.Level != "none" {
+		if opening.KeepsClosed(ctx) && in.Level != "none" {
 			if unprotected, err = p.foldersOfFirstShare(ctx, v.Account, in.Colleague); err != nil {
 				return err
 			}

@@ -22,7 +22,7 @@ type OffboardRequest struct {
 	Reply      string `json:"reply" help:"answer senders with this text"`
 	NoForward  bool   `json:"no_forward" help:"keep new mail in the account"`
 	NoAccess   bool   `json:"no_access" help:"do not let the successor read the account's mail, nor further calendars and address books"`
-	KeepClosed bool   `json:"keep_closed,omitempty" help:"do not open the folders that the leaver has withheld from the successor"`
+	KeepClosed *bool  `json:"keep_closed,omitempty" default:"true" help:"do not open the folders that the leaver has withheld from the successor; =false opens"`
 }
 
 // Offboarded is the result of [Offboard].
@@ -120,15 +120,7 @@ func (p Accounts) newDeparture(ctx context.Context, a storage.Account, in Offboa
 	if err == nil && !slices.ContainsFunc(forwards, endsWithLeaver) {
 		err = p.checkLoop(ctx, storage.Forward{Address: a.Address, Targets: []string{successor.Address}, Keep: in.NoForward})
 	}
-	if err := cmp.Or(KeepAdministrator(ctx, p.Store, a), err); err != nil || in.NoAccess {
-		return d, err
-	}
-
-	opens, err := Opens(ctx, p.Store, AccessRequest{Address: a.Address, Colleague: successor.Address, Level: successorLevel})
-	if err == nil {
-		_, err = opening.Decide(ctx, opens) // a page asks before the lock-out
-	}
-	return d, err
+	return d, cmp.Or(KeepAdministrator(ctx, p.Store, a), err)
 }
 
 // successorLevel is the successor's access to the leaver's mail.

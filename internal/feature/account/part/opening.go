@@ -3,7 +3,6 @@ package part
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"trivet/internal/base/opening"
@@ -15,19 +14,8 @@ import (
 type Granted struct {
 	View
 	opening.Result
-	// Opened names the folders in Opens, or those that keep_closed could not keep closed.
+	// Opened names the folders in Opens, or all of a first share.
 	Opened []string `json:"opened,omitempty"`
-}
-
-// OpeningNotes returns the lines that the command prints on standard error.
-func (g Granted) OpeningNotes() []string {
-	notes := g.Result.OpeningNotes()
-	if len(g.Opened) > 0 && len(g.Opens) == 0 {
-		notes = append(notes,
-			fmt.Sprintf("warning: the colleague had no access, so no folder counts as withheld; this opens %q", g.Opened),
-			"to share fewer, remove the access and add each folder with --folder")
-	}
-	return notes
 }
 
 // foldersOfFirstShare returns the names of an account's folders if a colleague has no access to its mail.
