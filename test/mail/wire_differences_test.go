@@ -52,6 +52,7 @@ var wireDifferences = []wireDifference{
 		"Cyrus pads the day with a space too, the RFC has both forms, and each release's transcripts record this one"},
 
 	{"pop3: CAPA.*", "+SASL=SCRAM-SHA-256-PLUS +SASL=SCRAM-SHA-256", "released; Dovecot offers SCRAM only if told to"},
+	{"pop3: CAPA before TLS", "-SASL", "no mechanism is offered; Dovecot sends an empty list"},
 	{"pop3: CAPA after login", "+SASL +SASL=PLAIN +SASL=LOGIN +USER", "released; RFC 2449 section 5 demands them in both states"},
 
 	{"sieve: (greeting|CAPABILITY).*", "+SASL=SCRAM-SHA-256-PLUS +SASL=SCRAM-SHA-256", "released; Dovecot offers SCRAM only if told to"},
