@@ -74,7 +74,7 @@ func testOwnNames(t *testing.T, zone *harness.Zone) {
 			v.Get(harness.SiteWebmail+"/login").Is(200, "Log in")
 			v.Get("http://"+harness.SiteHost+"/a").Is(308).Has("Location", harness.SiteURL+"/a")
 			v.Post("http://mail."+domain+"/login", "").Is(403, "needs https")
-			for _, other := range []string{"foreign.example", ownPublic, "mail." + domain + ":3128"} {
+			for _, other := range []string{"foreign.example", ownPublic, "mail." + domain + ":3129"} {
 				v.Get("http://"+other+"/healthz").Is(403, "destination not allowed")
 			}
 		}
