@@ -90,6 +90,24 @@ func TestChangedFileCountsAtOnce(t *testing.T) {
 	}
 }
 
+func TestLinkedFileCountsOnceItExists(t *testing.T) {
+	root, target := t.TempDir(), filepath.Join(t.TempDir(), "htaccess")
+	lookup := new(Cache).Below(root)
+	if err := os.Symlink(target, filepath.Join(root, Name)); err != nil {
+		t.Fatal(err)
+	}
+	if got := Check(lookup, "GET", "/a"); got != nil {
+		t.Errorf("a link to nothing gives the closure %v, want none", got)
+	}
+
+	if err := os.WriteFile(target, []byte(login), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if Check(lookup, "GET", "/a") == nil {
+		t.Error("the linked file closes nothing")
+	}
+}
+
 func BenchmarkCheck(b *testing.B) {
 	root := b.TempDir()
 	if err := os.WriteFile(filepath.Join(root, Name), []byte(plugin), 0o600); err != nil {

@@ -46,7 +46,11 @@ func (c *Cache) load(name string) *File {
 		return nil
 	}
 	if info.Mode().Type() == fs.ModeSymlink {
-		if info, err = os.Stat(name); err != nil {
+		info, err = os.Stat(name)
+		if errors.Is(err, fs.ErrNotExist) { // Debian's WordPress links it into /etc
+			return nil
+		}
+		if err != nil {
 			return unreadable(errors.Unwrap(err))
 		}
 	}
