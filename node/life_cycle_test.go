@@ -401,6 +401,7 @@ func TestEveryFeatureAtRename(t *testing.T) {
 
 func TestEveryFeatureAtRemovalAndUndo(t *testing.T) {
 	l := newLifeCycle(t)
+	l.do("account.disable", `"address":"bob@","disabled":true`) // or Ann's calendar would pass to him
 	l.do("account.remove", `"name":"ann@"`)
 	l.do("account.restore", `"name":"ann@"`)
 	l.expect(l.ann, func(d feature.Data) bool { return d.Removal == feature.Undoable })

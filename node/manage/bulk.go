@@ -20,7 +20,7 @@ import (
 type (
 	// Wanted is the desired state of an account. Omitted fields keep their values.
 	Wanted struct {
-		Address       string  `json:"address" cli:"new" help:"address of the account"`
+		Address       string  `json:"address" cli:"new" help:"address of the account; the API creates an unknown one, unless the request disables it"`
 		Name          *string `json:"name" help:"display name"`
 		Password      string  `json:"password" cli:"stdin" help:"the password"`
 		Disabled      *bool   `json:"disabled" help:"may not log in or pass mail outside; mail still arrives"`

@@ -23,15 +23,12 @@ const (
 
 var roles = []string{roleRead, roleAccounts, roleRemove, roleAliases, roleDomains}
 
-var setAccount = control.Spec[manage.AccountRequest, manage.Provisioned]{Name: manage.SetAccount.Name, Args: manage.SetAccount.Args,
-	Summary: "Change the given fields of an account, or create it unless the request disables it"}
-
 var endpoints = []endpoint{
 	list(manage.ListAccounts),
 	list(manage.ListAliases),
 	list(manage.ListDomains),
 	expose(manage.ShowAccount, roleRead, named),
-	expose(setAccount, roleAccounts,
+	expose(manage.SetAccount, roleAccounts,
 		func(in manage.AccountRequest) []string { return []string{in.Address} }),
 	expose(manage.ImportAccounts, roleAccounts, imported),
 	expose(manage.RenameAccount, roleAccounts, renamed),

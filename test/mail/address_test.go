@@ -68,8 +68,8 @@ func TestOutsiderHearsOnlyOfAnAddressThatFailed(t *testing.T) {
 	f := newAgency(t, "cat", "dan")
 	f.run("alias add sales@ ann@ gone@far.example")
 	f.run("forward add cat@ gone@far.example --keep")
-	f.run("forward add dan@ gone@far.example --keep")
 	f.run("account disable dan@")
+	f.run("forward add dan@ gone@far.example --keep")
 	f.run("alias add bin@ bob@ gone@far.example")
 	f.script("bob", `require "fileinto"; if header "subject" "order" { fileinto "Trash"; }`)
 
