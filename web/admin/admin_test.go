@@ -399,9 +399,11 @@ func TestPasswords(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, body := b.post("/admin/accounts/ann@example.org", "do", "account-password", "address", "ann@example.org", "password", "pw pw pw", "cram", "1")
+	_, body := b.post("/admin/accounts/ann@example.org", "do", "account-password", "address", "ann@example.org", "password", "pw pw pw", "cram", "1",
+		"cram_networks", "192.0.2.7")
 	stored := base64.StdEncoding.EncodeToString(secret)
-	if got := b.last("account.password"); !strings.Contains(got, `"cram":"`+stored) || strings.Contains(body, stored) || strings.Contains(body, "pw pw pw") {
+	if got := b.last("account.password"); !strings.Contains(got, `"cram":"`+stored) || !strings.Contains(got, `"cram_networks":"192.0.2.7"`) ||
+		strings.Contains(body, stored) || strings.Contains(body, "pw pw pw") {
 		t.Errorf("CRAM-MD5 asked %s and shows\n%s", got, body)
 	}
 }
