@@ -320,38 +320,39 @@ func TestParallelChangesAllSucceed(t *testing.T) {
 	do(p.leader, "group.show", "name: board@", strings.Join(members, " "))
 }
 
-// A site's rules and its deployment each ask for a login. Two requests drop one each, and the later must warn.
-func TestDeploymentBesideAChangeOfRulesWarns(t *testing.T) {
+// A site's rules and its deployment each ask for a login. Two requests drop one each, and the later must be refused.
+func TestDeploymentBesideAChangeOfRulesIsRefused(t *testing.T) {
 	const login = "[[rule]]\nallow = ['accounts']"
 	p := startChangePair(t)
-	deploy := func(ctx context.Context, n *Node, rules string) []string {
+	deploy := func(ctx context.Context, n *Node, rules string) error {
 		var files bytes.Buffer
 		archive := zip.NewWriter(&files)
 		_ = archive.AddFS(fstest.MapFS{"index.html": {Data: []byte("secret")}, "site.toml": {Data: []byte(rules)}})
 		archive.Close()
 
-		result, err := n.sites.Deploy(ctx, fmt.Sprint("s", p.number), storage.Production, true, &files)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return result.Notes
+		_, err := n.sites.Deploy(ctx, fmt.Sprint("s", p.number), storage.Production, true, &files)
+		return err
 	}
 
 	for ahead := int64(1); ; ahead++ {
 		p.number++
 		p.doAll(t, changeCase{{".", "site.add", fmt.Sprintf("name: s$, hosts: [s$.example.org], rules: %q", login), ""}}, ".")
-		deploy(t.Context(), p.leader, login)
+		if err := deploy(t.Context(), p.leader, login); err != nil {
+			t.Fatal(err)
+		}
 
 		var writes atomic.Int64
-		notes := deploy(interrupted{t.Context(), func() {
+		err := deploy(interrupted{t.Context(), func() {
 			if writes.Add(1) == ahead {
 				p.doAll(t, changeCase{{".", "site.configure", `name: s$, rules: ""`, "!production:"}}, ".")
 			}
 		}}, p.follower, "")
 
-		if opened := writes.Load() >= ahead; opened != (len(notes) > 0) || !opened && ahead == 1 {
-			t.Fatalf("with the change ahead of write %d of %d, the deployment notes %q", ahead, writes.Load(), notes)
-		} else if !opened {
+		wouldOpen, refused := writes.Load() >= ahead, strings.Contains(fmt.Sprint(err), "would open")
+		if wouldOpen != refused || !wouldOpen && (ahead == 1 || err != nil) {
+			t.Fatalf("with the change ahead of write %d of %d, the deployment has the error %v", ahead, writes.Load(), err)
+		}
+		if !wouldOpen {
 			return
 		}
 	}
