@@ -34,7 +34,7 @@ func (s *session) login(c *command.Call) error {
 // refuseInsecure answers LOGIN without TLS. It requests no literal, so that the client keeps its password.
 func (s *session) refuseInsecure(c *command.Call) error {
 	user := ""
-	if c.Peek() != '{' {
+	if _, _, literal := c.AtLiteral(); !literal {
 		user = c.AString()
 	}
 	return command.No(loginCodes[s.conn.RefuseInsecure(user)], mailconn.NeedsTLS)

@@ -195,8 +195,8 @@ func TestPasswordsNeedASecureChannel(t *testing.T) {
 	f := newFixture(t, nil)
 	addr := f.serveRemote(t, false)
 	got := talk(t, addr, "EHLO c\r\n"+plain("alice@example.org", testPassword)+"AUTH LOGIN\r\nAUTH SCRAM-SHA-256\r\n*\r\nQUIT\r\n")
-	if codes(got) != "220 250 538 538 334 501 221" || !strings.Contains(got, "250-AUTH SCRAM-SHA-256\r\n") {
-		t.Errorf("in clear: %s, want only SCRAM, and 538 for passwords", got)
+	if codes(got) != "220 250 538 538 334 501 221" || strings.Contains(got, "250-AUTH") {
+		t.Errorf("in clear: %s, want no offer, and 538 for passwords", got)
 	}
 }
 

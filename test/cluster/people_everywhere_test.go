@@ -36,10 +36,10 @@ func newEntangledNode(t *testing.T) harness.Office {
 	n.Mail(harness.Stranger, "diagnosis-mail", peopleZelda)
 	n.Mail(harness.Stranger, "order", peopleBob)
 	zelda, bob := n.Visitor(peopleZelda), n.Visitor(peopleBob)
-	inboxOf := func(v harness.Visitor) string {
+	firstOf := func(v harness.Visitor, user string) string {
 		r, err := v.Client.Get(n.URL("/mail"))
 		v.Read(r, err)
-		return path.Base(r.Request.URL.Path)
+		return path.Base(r.Request.URL.Path) + "." + n.FirstUID(user)
 	}
 	key, err := ecdh.P256().GenerateKey(rand.Reader)
 	n.Must(err)
@@ -47,9 +47,9 @@ func newEntangledNode(t *testing.T) harness.Office {
 	n.Has(bob.Post("/mail/settings/sharing", "level=send&address="+peopleZelda), "200 OK")
 	for _, c := range [][2]string{
 		{"/mail/settings/sharing", "level=send&address=" + peopleBob},
-		{"/mail/act", "do=snooze:tomorrow&sel=" + inboxOf(zelda) + ".1"},
-		{"/mail/team", "do=take:0&sel=" + inboxOf(bob) + ".1"},
-		{"/mail/team", "do=note&note=diagnosis-note&sel=" + inboxOf(bob) + ".1"},
+		{"/mail/act", "do=snooze:tomorrow&sel=" + firstOf(zelda, peopleZelda)},
+		{"/mail/team", "do=take:0&sel=" + firstOf(bob, peopleBob)},
+		{"/mail/team", "do=note&note=diagnosis-note&sel=" + firstOf(bob, peopleBob)},
 		{"/account/notifications", "endpoint=" + pushService.URL + "/diagnosis-push&p256dh=" +
 			encode(key.PublicKey().Bytes()) + "&auth=" + encode(make([]byte, 16))},
 	} {
@@ -85,7 +85,7 @@ func TestPeopleRenameEverywhere(t *testing.T) {
 	}
 
 	files := export(n, jo)
-	n.Has(holding(n, files, "diagnosis"), "<mail/Snoozed/1.eml>", "message_note.json", "e.ics",
+	n.Has(holding(n, files, "diagnosis"), "<mail/Snoozed/", "message_note.json", "e.ics",
 		"<databases/site_home_production.sqlite>", "migrations/1.sql", "!push_subscription")
 	records := []string{"snooze", "push_subscription", "mail_delegate", "message_assignment",
 		"collection_share", "site_role", "app_sender"}

@@ -199,3 +199,11 @@ func (n Office) Basic(user, method, host, path, body string) string {
 	r.SetBasicAuth(user, Password)
 	return n.Visitor("").Read(http.DefaultTransport.RoundTrip(r))
 }
+
+// FirstUID returns the UID of the oldest message in a user's inbox. It is not 1 if the node has restarted before.
+func (n Office) FirstUID(user string) string {
+	n.T.Helper()
+	_, rest, _ := strings.Cut(n.Has(n.IMAP(user, Password, "EXAMINE INBOX", "FETCH 1 UID"), "(UID "), "(UID ")
+	uid, _, _ := strings.Cut(rest, ")")
+	return uid
+}
