@@ -31,16 +31,12 @@ type closedFile struct {
 
 // closedIn returns the closure of a file, or nil if it has none or a rule takes over.
 func closedIn(all []*rules.Rule, lookup htaccess.Lookup, method, prefix, name string) *closedFile {
-	closure := htaccess.Check(lookup, method, name)
-	if closure == nil {
-		return nil
+	for closure := htaccess.Check(lookup, method, name); closure != nil; closure = closure.Within {
+		if c := (&closedFile{closure, prefix, name}); !slices.ContainsFunc(all, c.isNamedBy) {
+			return c
+		}
 	}
-
-	c := &closedFile{closure, prefix, name}
-	if slices.ContainsFunc(all, c.isNamedBy) {
-		return nil
-	}
-	return c
+	return nil
 }
 
 // isNamedBy reports whether a rule says who gets the file in place of the .htaccess. It must single out what is

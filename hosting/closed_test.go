@@ -64,3 +64,30 @@ func TestRuleTakesOverFromHtaccess(t *testing.T) {
 		t.Errorf("the closed paths are %q (%v), want %q", got.ByHtaccess, err, want)
 	}
 }
+
+func TestRuleForNamesLeavesTheirFolderClosed(t *testing.T) {
+	f := newFixture(t, nil)
+	f.setRules(fmt.Sprintf(`rule = [{path = "/*.sql"}, {root = %q}]`, fromApache.onDisk(t)))
+
+	f.get(200, www+"/dump.sql")
+	f.get(403, www+"/members/dump.sql")
+}
+
+func TestRuleForFolderTakesOverFromSectionForAllNames(t *testing.T) {
+	f := newFixture(t, nil)
+	root := files{"members/.htaccess": "<Files *>\nRequire valid-user\n</Files>", "members/list.txt": secret}.onDisk(t)
+	f.setRules(fmt.Sprintf(`rule = [{path = "/members/*", allow = ["accounts"]}, {root = %q}]`, root))
+
+	f.get(401, www+"/members/list.txt")
+	f.get(200, www+"/members/list.txt", basic(f.ann.Address, password))
+}
+
+func TestRuleForAllPathsLeavesInnerFoldersClosed(t *testing.T) {
+	f := newFixture(t, nil)
+	root := files{".htaccess": "<Files *>\nDeny from all\n</Files>", "open.txt": "open",
+		"members/.htaccess": "Require valid-user", "members/list.txt": secret}.onDisk(t)
+	f.setRules(fmt.Sprintf(`rule = [{path = "/*"}, {root = %q}]`, root))
+
+	f.get(200, www+"/open.txt")
+	f.get(403, www+"/members/list.txt")
+}

@@ -18,7 +18,10 @@ const Name = ".htaccess"
 type Closure struct {
 	Folder string // ends with a slash
 	ByName bool   // a Files section closes only some names
-	fault  error
+	// Within is what closes the file even without this Files section, or nil.
+	Within *Closure
+
+	fault error
 }
 
 func (c *Closure) Error() string {
@@ -63,11 +66,17 @@ func Check(lookup Lookup, method, name string) *Closure {
 	for _, f := range files {
 		for _, s := range f.named {
 			if len(s.directives) > 0 && s.matches(base) {
-				a.apply(s.directives, !s.inexact, Closure{Folder: f.folder, ByName: true})
+				a.apply(s.directives, !s.inexact, s.closure(f.folder, a.closure()))
 			}
 		}
 	}
 	return a.closure()
+}
+
+// closure returns what a section of a folder's file closes. <Files *> closes the folder itself.
+func (s *section) closure(folder string, within *Closure) Closure {
+	all := s.matches("any-file") && s.matches("any.file")
+	return Closure{Folder: folder, ByName: !all, Within: within}
 }
 
 // access is the state of Apache's two checks: Require, and the older Allow and Deny.
@@ -112,8 +121,9 @@ func (a *access) apply(directives []directive, mayOpen bool, place Closure) {
 	a.eitherSatisfies = (a.eitherSatisfies || certain&satisfyAny != 0) && found&satisfyAll == 0
 }
 
+// close also ends an inherited "Satisfy any", which would void every restriction below it.
 func (a *access) close(v *verdict, place Closure) {
-	a.last = new(place)
+	a.last, a.eitherSatisfies = new(place), false
 	*v = verdict{closed: a.last}
 }
 

@@ -3,6 +3,7 @@ package htaccess
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -49,6 +50,11 @@ func TestOnlyRestrictionsClose(t *testing.T) {
 		{top: login, sub: "Require all granted", open: "/sub/a", closed: "/a"},
 		{top: login, sub: "Allow from all", closed: "/sub/a"},
 		{top: login, sub: "Allow from all\nSatisfy Any", open: "/sub/a"},
+		{top: "Satisfy any\nRequire all granted", sub: "Deny from all", open: "/a", closed: "/sub/a"},
+		{top: "Satisfy any\nAllow from all\n<Files *.sql>\nRequire all denied\n</Files>", sub: login, open: "/a", closed: "/a.sql /sub/a"},
+		{top: "<FilesMatch \"\\\\.sql$\">\nRequire all denied\n</FilesMatch>", open: "/sql", closed: "/a.sql"},
+		{top: "<FilesMatch \"^[a-f]{32}\\.log$\">\nDeny from all\n</FilesMatch>", sub: "<FilesMatch (abcdef){1000}>\nDeny from all\n</FilesMatch>",
+			open: "/a.log", closed: "/sub/a"},
 		{top: login, sub: "<If \"%{HTTP_HOST} == 'a'\">\nRequire all granted\n</If>", closed: "/sub/a"},
 		{top: "AuthType Basic\n<Files login.php>\nRequire valid-user\n</Files>", open: "/a", closed: "/login.php /sub/login.php"},
 		{top: "<Files \"*.sql\">\nDeny from all\n</Files>", sub: "Allow from all", open: "/a", closed: "/a.sql /sub/a.sql"},
@@ -72,6 +78,20 @@ func TestOnlyRestrictionsClose(t *testing.T) {
 					t.Errorf("%.200q and %q: %s has the closure %v, want closed = %t", test.top, test.sub, request, got, want)
 				}
 			}
+		}
+	}
+}
+
+func TestUploadIsReadWithinABudget(t *testing.T) {
+	files := fstest.MapFS{}
+	large := &fstest.MapFile{Data: []byte(strings.Repeat("#", maxBytes))}
+	lookup := In(files, "")
+
+	for i := range maxUploadCost/maxBytes + 1 {
+		folder := strconv.Itoa(i) + "/"
+		files[folder+Name] = large
+		if got, want := Check(lookup, "GET", "/"+folder+"a"), i == maxUploadCost/maxBytes; (got != nil) != want {
+			t.Errorf("folder %d has the closure %v, want closed = %t", i, got, want)
 		}
 	}
 }

@@ -14,6 +14,8 @@ const (
 	maxCached = 4096
 	// usualDepth is the depth from which a folder must exist, so that an invented path costs few system calls.
 	usualDepth = 8
+	// maxUploadCost bounds the sum of [File.cost] in an upload, whose hidden files no other limit counts.
+	maxUploadCost = 4 * maxBytes
 )
 
 // Cache keeps the parsed files of document roots. Each use looks whether a file has changed, so that a new
@@ -88,16 +90,24 @@ func (c *Cache) keep(name string, entry cached) {
 
 // In returns the lookup for the folder root of files that do not change. It is for one goroutine.
 func In(files fs.FS, root string) Lookup {
-	known := map[string]*File{}
+	known, cost := map[string]*File{}, 0
 	return func(folder string) (*File, bool) {
 		f, found := known[folder]
-		if !found {
-			f = readFrom(files, path.Join(".", root, folder, Name))
+		switch {
+		case found:
+		case cost >= maxUploadCost:
+			f = unreadable(errTooMany)
+		default:
+			if f = readFrom(files, path.Join(".", root, folder, Name)); f != nil {
+				cost += f.cost
+			}
 			known[folder] = f
 		}
 		return f, true
 	}
 }
+
+var errTooMany = errors.New("the files of this name are too large together")
 
 func readFrom(files fs.FS, name string) *File {
 	opened, err := files.Open(name)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"path"
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strings"
 
@@ -23,12 +24,14 @@ type File struct {
 	folder []directive
 	named  []*section
 	fault  error // why the file was not read
+	cost   int   // of reading and keeping it: its bytes, and the sizes of its patterns
 }
 
 // section is a Files or FilesMatch section.
 type section struct {
 	matches    func(name string) bool
 	inexact    bool // it matches more names than in Apache, so it must open none
+	size       int  // see [sizeOf]
 	directives []directive
 }
 
@@ -71,7 +74,7 @@ func Read(r io.Reader) *File {
 		return unreadable(fmt.Errorf("it is larger than %d MiB", maxBytes>>20))
 	}
 
-	p := parser{scopes: []scope{{}}}
+	p := parser{file: File{cost: len(text)}, scopes: []scope{{}}}
 	for line := range strings.Lines(lineEnds.Replace(string(text))) {
 		p.take(strings.TrimSpace(line))
 		if len(p.file.named) > maxSections {
@@ -85,7 +88,7 @@ func Read(r io.Reader) *File {
 
 var lineEnds = strings.NewReplacer("\ufeff", "", "\\\r\n", "", "\\\n", "", "\r", "\n")
 
-func unreadable(cause error) *File { return &File{fault: cause} }
+func unreadable(cause error) *File { return &File{fault: cause, cost: maxBytes} }
 
 type parser struct {
 	file       File
@@ -117,11 +120,11 @@ func (p *parser) take(line string) {
 
 var word = lazyregexp.New(`"(?:\\.|[^"\\])*"|'[^']*'|\S+`)
 
-// wordsOf splits a line at spaces outside quotes. It returns at least two words.
+// wordsOf splits a line at spaces outside quotes, and reads \\ as \, as Apache does. It returns at least two words.
 func wordsOf(line string) []string {
 	words := word.FindAllString(line, -1)
 	for i, w := range words {
-		words[i] = strings.Trim(w, `"'`)
+		words[i] = strings.ReplaceAll(strings.Trim(w, `"'`), `\\`, `\`)
 	}
 	return append(words, make([]string, max(0, 2-len(words)))...)
 }
@@ -137,6 +140,7 @@ func (p *parser) open(words []string) {
 			s.section = globSection(words[1])
 		}
 		p.file.named = append(p.file.named, s.section)
+		p.file.cost += s.section.size
 	case "limit", "limitexcept":
 		s.limit = limit{words[1:], name == "limit"}
 	case "if", "elseif", "else":
@@ -218,14 +222,29 @@ func globSection(pattern string) *section {
 var lookaround = lazyregexp.New(`\(\?<?[=!](?:\\.|[^()\\]|\((?:\\.|[^()\\])*\))*\)`)
 
 func regexpSection(pattern string) *section {
+	unknown := &section{matches: everyName, inexact: true}
 	wider := lookaround.ReplaceAllString(pattern, "")
 	if len(wider) > maxPattern {
-		return &section{matches: everyName, inexact: true}
+		return unknown
+	}
+
+	tree, err := syntax.Parse(wider, syntax.Perl)
+	if err != nil || sizeOf(tree) > maxPattern {
+		return unknown
 	}
 
 	compiled, err := regexp.Compile(wider)
 	if err != nil {
-		return &section{matches: everyName, inexact: true}
+		return unknown
 	}
-	return &section{matches: compiled.MatchString, inexact: wider != pattern}
+	return &section{matches: compiled.MatchString, inexact: wider != pattern, size: sizeOf(tree)}
+}
+
+// sizeOf estimates the instructions of an expression, of which the few bytes (ab){1000} make thousands.
+func sizeOf(tree *syntax.Regexp) int {
+	size := max(1, len(tree.Rune))
+	for _, sub := range tree.Sub {
+		size += sizeOf(sub)
+	}
+	return size * max(1, tree.Min, tree.Max)
 }
