@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -38,7 +39,7 @@ func newSwitched(t *testing.T, hash string) *switched {
 	s := &switched{Fixture: storagetest.NewFixture(t), t: t}
 	s.AddAccount(bob)
 	s.Must(s.People.Provision(t.Context(), storage.AccountChange{Address: ann, Create: true, Verifier: new(NoPassword()), ImportedHash: hash}))
-	s.Authenticator = NewAuthenticator(s.Store, Config{Imported: s.ImportedPasswords, Policy: func() Policy { return s.policy }})
+	s.Authenticator = NewAuthenticator(s.Store, Config{Imported: s.ImportedPasswords, History: s.Store, Policy: func() Policy { return s.policy }})
 	return s
 }
 
@@ -155,6 +156,21 @@ func TestHideSCRAM(t *testing.T) {
 
 	s.logIn(ann, oldWord, nil)
 	offers(ServiceIMAP, true)
+}
+
+func TestSQLShowsStrangersNoHash(t *testing.T) {
+	s := newSwitched(t, oldHash)
+	office := storage.GoodLogin{Network: netip.MustParsePrefix("198.51.100.1/32"), Account: s.AddAccount("cat@example.org").ID}
+	s.Must(s.RememberLogins(t.Context(), []storage.GoodLogin{office}))
+
+	for ip, familiar := range map[string]bool{"127.0.0.1": true, "198.51.100.1": true, "203.0.113.1": false} {
+		for _, user := range []string{ann, bob, "nobody@example.org"} {
+			got := s.Mechanisms(t.Context(), Channel{Remote: at(ip), Secure: true, Service: ServiceSQL, User: user})
+			if slices.Contains(got, MechanismSCRAM) == (familiar && user == ann) {
+				t.Errorf("%s at %s is offered %v", user, ip, got)
+			}
+		}
+	}
 }
 
 func TestLoginDomain(t *testing.T) {

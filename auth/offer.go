@@ -37,11 +37,16 @@ func (a *Authenticator) offersSCRAM(ctx context.Context, c Channel) bool {
 	case !c.Secure:
 		return len(a.exempt(ctx, c)) > 0
 	case c.Service == ServiceSQL:
-		return !a.hasOnlyHash(ctx, c)
+		return !a.isFamiliar(ctx, c) || !a.hasOnlyHash(ctx, c) // a stranger must not learn who has a hash
 	}
 
 	ldap, _ := a.offers(ctx)
 	return !ldap && !a.hidesSCRAM(ctx)
+}
+
+// isFamiliar reports whether a client is on this machine, or in a network from which somebody has logged in.
+func (a *Authenticator) isFamiliar(ctx context.Context, c Channel) bool {
+	return Loopback(c.Remote) || len(a.loginsFrom(ctx, c.Remote)) > 0
 }
 
 // offersCRAM reports whether CRAM-MD5 is listed. A client that is set to it can use it unlisted over TLS.
