@@ -3,6 +3,8 @@ package auth
 import (
 	"context"
 	"net"
+	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -42,6 +44,16 @@ func (a *Authenticator) lookupFor(ctx context.Context, c Channel, user string) (
 	return credential{}, ErrInsecure
 }
 
+// Names reports whether a user name is that of an account. It is false if a is nil.
+func (a *Authenticator) Names(ctx context.Context, user string, account int64) bool {
+	if a == nil {
+		return false
+	}
+
+	cred, err := a.lookup(ctx, user)
+	return err == nil && cred.known && cred.AccountID == account
+}
+
 // RefuseInsecure records that a login was refused for want of TLS, and returns [ErrInsecure]. user is
 // empty if the client has not sent it.
 func (a *Authenticator) RefuseInsecure(ctx context.Context, c Channel, user string) error {
@@ -50,6 +62,18 @@ func (a *Authenticator) RefuseInsecure(ctx context.Context, c Channel, user stri
 		a.attempts(Attempt{c.Remote, c.Service, cred.AccountID, cred.Address, OutcomeInsecure})
 	}
 	return ErrInsecure
+}
+
+// NoteInsecureRequest is like [Authenticator.RefuseInsecure] for an HTTP request, whose caller refuses it. It
+// does nothing if a is nil, as while a node starts.
+func (a *Authenticator) NoteInsecureRequest(r *http.Request, service Service) {
+	from, err := netip.ParseAddrPort(r.RemoteAddr)
+	if a == nil || err != nil {
+		return
+	}
+
+	user, _, _ := r.BasicAuth()
+	_ = a.RefuseInsecure(r.Context(), Channel{Remote: net.TCPAddrFromAddrPort(from), Service: service}, user)
 }
 
 // userOf returns the user name in the initial response of a mechanism that would send a secret, or "".

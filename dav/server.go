@@ -229,6 +229,7 @@ func (r *request) login() (who auth.Identity, err error) {
 	token := oauth.Bearer(r.Request)
 	switch {
 	case !r.secure():
+		r.cfg.Auth().NoteInsecureRequest(r.Request, auth.ServiceDAV)
 		return who, errNoTLS
 	case password == "" && token == "":
 		return who, errLogin

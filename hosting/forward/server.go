@@ -37,6 +37,8 @@ type Config struct {
 	Policy func(context.Context) *Policy
 	// Login is [trivet/hosting.Server.Login].
 	Login func(*http.Request, netip.Addr, auth.Service) (storage.Account, auth.Identity, error)
+	// Auth returns nil while the node starts.
+	Auth func() *auth.Authenticator
 	// Trusted connects for administrators, Untrusted for others.
 	Trusted, Untrusted proxy.Dial
 	// Own, if not nil, returns a dialer for a destination that is this node's own web server, or else nil. trusted
@@ -101,23 +103,25 @@ func (s *Server) authenticate(
 		return who, identity, errOff
 	}
 
-	var device storage.Account // if it has an ID, only this account may log in
-	if r.TLS == nil && !isProtected(r) {
-		if device, err = s.cfg.Store.DeviceAccount(r.Context(), client); err != nil {
-			return who, identity, errNeedsTLS
-		}
-	}
-
 	login := r.WithContext(r.Context())
 	login.Header = http.Header{"Authorization": r.Header["Proxy-Authorization"]}
+	if r.TLS == nil && !isProtected(r) && !s.isDevice(login, client) {
+		s.cfg.Auth().NoteInsecureRequest(login, auth.ServiceProxy)
+		return who, identity, errNeedsTLS
+	}
+
 	who, identity, err = s.cfg.Login(login, client, auth.ServiceProxy)
-	switch {
-	case err == nil && who.ID == 0:
+	if err == nil && who.ID == 0 {
 		err = errLogin
-	case err == nil && device.ID != 0 && device.ID != who.ID:
-		err = errNeedsTLS
 	}
 	return who, identity, err
+}
+
+// isDevice reports whether a client is a registered device, and names no other account than its own.
+func (s *Server) isDevice(login *http.Request, client netip.Addr) bool {
+	device, err := s.cfg.Store.DeviceAccount(login.Context(), client)
+	user, _, named := login.BasicAuth()
+	return err == nil && (!named || s.cfg.Auth().Names(login.Context(), user, device.ID))
 }
 
 // isProtected reports whether a request is local, or a trusted proxy has ended its TLS.

@@ -75,7 +75,7 @@ type proxyState struct {
 
 func newForwarder(s *Service) *forwarder {
 	f := &forwarder{Service: s, requests: forward.Log{Dir: s.Dir.Path("local/proxy")}}
-	f.server = forward.New(forward.Config{Store: s.Store, Now: s.Now, Login: s.Server.Login,
+	f.server = forward.New(forward.Config{Store: s.Store, Now: s.Now, Login: s.Server.Login, Auth: s.parts.Auth,
 		Trusted: s.upstreams.dialTrusted, Untrusted: s.upstreams.dialUntrusted, Own: f.dialOwn, Record: f.record,
 		Policy: func(ctx context.Context) *forward.Policy {
 			state, _ := f.state(ctx) // off if the state is unreadable

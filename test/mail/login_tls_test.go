@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -36,7 +37,7 @@ type farClient struct {
 func startBalancedNode(t *testing.T, users ...string) harness.Office {
 	need.Loopback(t, balancerIP)
 	n := harness.Office{Node: harness.SetUp(t, t.TempDir())}
-	for _, name := range []string{"submission", "imap", "pop3", "sieve", "sql", "proxy"} {
+	for _, name := range []string{"submission", "imap", "pop3", "sieve", "sql", "proxy", "http"} {
 		n.Listen[name] = freeport.Addr(t)
 	}
 	n.Flags = []string{"--listen", n.ListenFlag(), "--proxy-protocol=" + balancerIP}
@@ -114,11 +115,18 @@ func TestLoginNeedsTLS(t *testing.T) {
 	n.Has(c.say("submission", "EHLO client.example", "AUTH SCRAM-SHA-256 "+scramFirst("ann"), "*", "MAIL FROM:<>", "QUIT"),
 		"!SCRAM", "538 5.7.11", "needs STARTTLS")
 	n.Has(c.say("imap", "a LOGIN bob@"+domain+" any", "b LOGOUT"), "switch on STARTTLS")
+
+	n.Run("proxy on")
+	basic := "Authorization: Basic " + inBase64("bob@"+domain+":"+password) + "\r\n"
+	n.Has(c.say("proxy", "GET http://test.example/ HTTP/1.0", "Proxy-"+basic), " 403 ")
+	n.Has(c.say("http", "PROPFIND /dav/ HTTP/1.0", "Host: localhost", basic), " 403 ")
+	n.Has(c.say("http", "GET /.well-known/jmap HTTP/1.0", "Host: localhost", basic), " 403 ")
 	if t.Failed() {
 		return
 	}
 
-	awaitFindings(n, "ann@"+domain+" (imap, 192.0.2.7)", "(pop3, 192.0.2.7)", "(sieve, 192.0.2.7)", "(smtp, 192.0.2.7)", "bob@"+domain+" (imap")
+	awaitFindings(n, "ann@"+domain+" (imap, 192.0.2.7)", "(pop3, 192.0.2.7)", "(sieve, 192.0.2.7)", "(smtp, 192.0.2.7)", "bob@"+domain+" (imap",
+		"(proxy, 192.0.2.7)", "(dav, 192.0.2.7)", "(jmap, 192.0.2.7)")
 }
 
 // A client that is offered no mechanism, as msmtp and mbsync then are, leaves without naming its user.
@@ -158,6 +166,7 @@ func TestOldDevicesLogInWithoutTLSFromTheirNetworks(t *testing.T) {
 	n.Has(stranger.say("proxy", noLogin), " 403 ", "needs TLS")
 	n.Has(printer.say("proxy", noLogin), " 407 ")
 	n.Has(printer.say("proxy", noLogin+"Proxy-Authorization: Basic "+inBase64("ann@"+domain+":"+password)+"\r\n"), " 403 ", "needs TLS")
+	n.Has(printer.say("proxy", noLogin+"Proxy-Authorization: Basic "+inBase64("printer@"+domain+":wrong")+"\r\n"), " 407 ")
 }
 
 func TestImportedHashIsOfferedNoSCRAM(t *testing.T) {
@@ -173,4 +182,24 @@ func TestImportedHashIsOfferedNoSCRAM(t *testing.T) {
 	n.Must(err)
 	n.Must(conn.Close(t.Context()))
 	n.Has(c.say("imap", "a LOGOUT"), "AUTH=SCRAM")
+}
+
+func TestAdministratorLearnsThatClientNeedsAppPassword(t *testing.T) {
+	t.Parallel()
+	n := startBalancedNode(t, "ann")
+	browser := n.Caller(t).Enter("ann", password)
+	_, page, _ := browser.Ask("/account/security/totp/new", "name", "phone", "current", password)
+	key := regexp.MustCompile(`id="totp-secret">([^<]*)`).FindStringSubmatch(page)
+	if key == nil {
+		t.Fatalf("the page has no key:\n%s", page)
+	}
+	browser.Ask("/account/security/totp", "code", harness.TOTPCode(t, strings.ReplaceAll(key[1], " ", ""), 0))
+
+	if n.IMAPOpens("ann@"+domain, password) {
+		t.Fatal("the password alone opens IMAP")
+	}
+	await.Success(t, "the refusal in 'account show'", func() error {
+		return harness.Contains(n.Run("account show ann@"+domain), "needs-app-password")
+	})
+	n.Has(n.Last(1<<20), "needs an app password", "!"+password)
 }

@@ -186,6 +186,7 @@ func (s *Server) user(r *http.Request) (auth.Identity, error) {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // net/http always sets a valid address
 	channel := auth.Channel{Remote: net.TCPAddrFromAddrPort(from), Secure: true, Service: auth.ServiceSQL}
 	if r.TLS == nil && !plaintext.Allowed(r) {
+		s.auth().NoteInsecureRequest(r, auth.ServiceSQL)
 		return auth.Identity{}, &storage.SQLError{State: "28000", Message: "from other machines use https"}
 	}
 

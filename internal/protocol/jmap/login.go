@@ -44,6 +44,7 @@ func (s *Server) login(r *http.Request) (*User, error) {
 	channel := auth.Channel{Remote: net.TCPAddrFromAddrPort(from), Secure: true, Service: auth.ServiceJMAP}
 	switch {
 	case r.TLS == nil && !plaintext.Allowed(r):
+		s.cfg.Auth().NoteInsecureRequest(r, auth.ServiceJMAP)
 		return nil, errNoTLS
 	case r.Header.Get("Authorization") == "":
 		return nil, errLogin
