@@ -108,6 +108,7 @@ func (n *Node) mailServices(open config.Listeners) ([]service, error) {
 	incoming.Judge = n.spam.Filter
 	incoming.Secondary = n.outbound.Secondary
 	incoming.AskShared = n.outbound.AskShared
+	incoming.Closed = n.Store.Corrections.Closed
 	incoming.Gateways = n.Store.Gateways
 	incoming.GatewayDetails = n.outbound.GatewayDetails()
 	incoming.EndRetries = n.Store.EndRetries

@@ -11,6 +11,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/mail/recorded"
+	"trivet/internal/mail/route"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/internal/mail/submit"
 	"trivet/spam"
@@ -44,6 +45,8 @@ type Config struct {
 	Secondary Secondary
 	// AskShared, if set, checks a recipient with the server that shares its domain.
 	AskShared func(ctx context.Context, recipient string, client netip.Addr) *submit.Error
+	// Closed, if set, reports whether the first address of a route takes no mail from other servers.
+	Closed func(context.Context, route.Route) (bool, error)
 	// Gateways, if set, returns the networks of gateways, whose mail is judged by the hop before
 	// them. It is called for every connection, so it must answer from memory.
 	Gateways func(ctx context.Context) ([]netip.Prefix, error)

@@ -37,6 +37,7 @@ func (c *Config) submitConfig() submit.Config {
 		SpoolDir: c.SpoolDir, RevealClient: c.TellClient, SRSKey: c.SRSKey, Resolver: c.Resolver,
 		UnsubscribeLinks: c.LeaveByLink, Healthy: c.Healthy, AskShared: c.AskShared, Scanner: c.Scanner,
 		Policy: c.Policy, Preferences: c.Store, Scripts: c.Store.Scripts(), Delegators: c.Store.MailDelegators,
+		Closed: c.Closed,
 		Limits: submit.Limits{
 			MessageBytes: c.Limits.MaxMessageBytes, HeaderBytes: c.Limits.MaxHeaderBytes,
 			LineBytes: c.Limits.MaxTextLine, Hops: c.Limits.MaxReceived,

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"trivet/internal/base/textutil"
+	"trivet/internal/feature/correction"
+	"trivet/internal/feature/correction/state"
 	mailpart "trivet/internal/mail/part"
 	"trivet/internal/mail/virtual"
 	"trivet/node/control"
@@ -40,7 +42,7 @@ type (
 	}
 	AddressChange struct {
 		Line    int      `json:"line"`
-		Kind    string   `json:"kind" help:"domain, alias-domain, alias, group, forward or catch-all"`
+		Kind    string   `json:"kind" help:"domain, alias-domain, alias, group, forward, closed-account or catch-all"`
 		Name    string   `json:"name"`
 		Targets []string `json:"targets"`
 	}
@@ -84,7 +86,7 @@ func (d *Directory) importAliases(ctx context.Context, in AliasImport) (AliasesI
 	}
 
 	entries := v.classify(written)
-	for _, kind := range []string{"domain", "alias-domain", "alias", "forward", "catch-all"} { // targets before their users
+	for _, kind := range []string{"domain", "alias-domain", "alias", "forward", "closed-account", "catch-all"} { // targets before their users
 		for _, e := range entries {
 			if e.Kind == kind {
 				v.take(ctx, e)
@@ -172,8 +174,12 @@ func (v *virtualImport) classify(written []virtual.Entry) (entries []*virtualEnt
 		}
 
 		first[e.Name] = e.Line
-		if e.Kind == "alias" {
+		switch {
+		case e.Kind == "alias":
 			v.waiting[e.Name] = e
+		case e.senders != storage.SendersAnyone: // a fault in the account's forward must not leave it open
+			e.senders = storage.SendersAnyone
+			entries = append(entries, &virtualEntry{AddressChange: AddressChange{e.Line, "closed-account", e.Name, []string{}}})
 		}
 	}
 	return entries
@@ -265,6 +271,8 @@ func (v *virtualImport) plan(ctx context.Context, e *virtualEntry) (write func()
 		return func() error { _, err := v.addDomain(ctx, control.Named{Name: name}); return err }, nil
 	case e.Kind == "alias-domain":
 		return v.planAliasDomain(ctx, name, e.Targets[0])
+	case e.Kind == "closed-account":
+		return v.planClosing(ctx, e.Name)
 	case !hosted:
 		return nil, fmt.Errorf("%s is not hosted here; add it with 'trivet domain add %[1]s'", name)
 	}
@@ -352,6 +360,17 @@ func (v *virtualImport) planGroup(ctx context.Context, e *virtualEntry) (func() 
 
 	g.Members = e.Targets
 	return func() error { return v.Store.SetGroup(ctx, g) }, nil
+}
+
+// planClosing keeps an account closed that the old server refused to strangers.
+func (v *virtualImport) planClosing(ctx context.Context, address string) (func() error, error) {
+	rule := state.Rule{Scope: address, Sender: state.Strangers, Action: state.Reject}
+	if rules, err := v.Store.Corrections.Rules(ctx, address); err != nil || rules[rule.Sender].Action == rule.Action {
+		return nil, err
+	}
+
+	lists := correction.Service{Store: v.Store, Now: v.Now}
+	return func() error { _, err := lists.Set(ctx, rule); return err }, nil
 }
 
 // isDefault reports whether an alias is a postmaster@ or abuse@ that still leads to an administrator.

@@ -39,8 +39,8 @@ func (e *virtualEntry) setSenders(written string) error {
 	switch {
 	case written == "":
 		return nil
-	case e.Kind != "alias":
-		return errors.New("only an alias can be closed to strangers, as a group; take out the word senders=")
+	case e.Kind != "alias" && e.Kind != "forward":
+		return errors.New("only an alias or an account can be closed to strangers; take out the word senders=")
 	}
 	return e.senders.UnmarshalText([]byte(written))
 }

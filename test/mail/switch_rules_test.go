@@ -16,10 +16,14 @@ public@test.example all@test.example
 ann@test.example ann@test.example
 bob@test.example bob@test.example
 hr@test.example hr@test.example
+jobs@test.example hr@test.example
+@other.example @test.example
 `
 
-// guardedPostfix refuses all@ and hr@ to strangers, board@ through a class, and former@ and trap@ to everybody.
+// guardedPostfix refuses all@ and hr@ to strangers, board@ through a class, and former@, trap@ and
+// ann@other.example to everybody.
 const guardedPostfix = `virtual_mailbox_domains = test.example
+virtual_alias_domains = other.example
 mydestination = localhost
 virtual_alias_maps = texthash:$ETC/virtual
 smtpd_restriction_classes = insiders
@@ -39,7 +43,7 @@ func TestSwitchNamesRulesAndKeepsAddressesClosed(t *testing.T) {
 	old := newOldSite(t, "")
 	old.write("users", "ann@test.example:{PLAIN}old-ann-Secret9\nbob@test.example:{PLAIN}old-bob-Secret9\nhr@test.example:{PLAIN}old-hr-Secret9\n")
 	old.write("virtual", guardedVirtual)
-	old.write("guarded", "board@test.example insiders\nformer@test.example REJECT\ntrap@test.example REJECT\n")
+	old.write("guarded", "board@test.example insiders\nformer@test.example REJECT\ntrap@test.example REJECT\nann@other.example REJECT\n")
 	old.start("mail_max_userip_connections = 2\npassdb {\n  driver = passwd-file\n  args = $ETC/users\n}\n", guardedPostfix)
 
 	p := newSwitchPage(t, old, harness.NewNode(t))
@@ -48,7 +52,7 @@ func TestSwitchNamesRulesAndKeepsAddressesClosed(t *testing.T) {
 	notes := p.next("old collect", "smtpd_recipient_restrictions = ", "--senders local", "trivet spam sender reject", "smtp_tls_policy_maps = ",
 		"mime_header_checks = ", "trivet spam settings --clamd", "relayhost = ", "trivet route set", "sender_canonical_maps = ",
 		"smtp_sasl_password_maps", "smtpd_recipient_limit = 20", "pickup/unix/receive_override_options",
-		"Dovecot's mail_max_userip_connections = 2", "hr@test.example: that strangers were refused", "former@test.example: who may write")
+		"Dovecot's mail_max_userip_connections = 2", "former@test.example: who may write")
 	if strings.Contains(notes, "relay-secret") {
 		t.Errorf("the notes have a password:\n%s", notes)
 	}
@@ -57,19 +61,28 @@ func TestSwitchNamesRulesAndKeepsAddressesClosed(t *testing.T) {
 		"board@test.example bob@test.example, senders=local",
 		"former@test.example bob@test.example, senders=listed",
 		"trap@test.example ann@test.example, senders=listed",
+		"hr@test.example hr@test.example, senders=local",
+		"jobs@test.example hr@test.example",
+		"@other.example @test.example",
+		"ann@other.example ann@test.example, senders=listed",
 		"public@test.example ann@test.example, bob@test.example")
 
 	p.run("trivet account import old/users.csv --hashes; trivet alias import old/virtual; trivet alias import old/virtual")
-	p.fails("trivet switch check old/recipients", "1 of 9 addresses", "such as hr@test.example")
-	for _, name := range []string{"all", "board", "former", "trap"} {
-		if err := p.node.Inbound("x@elsewhere.example", name+"@"+domain, []byte("Subject: closed\r\n\r\ntext\r\n")); !strings.Contains(fmt.Sprint(err), "5.7.") {
-			t.Errorf("a stranger's mail to %s@: got %v, want a refusal", name, err)
+	p.run("trivet switch check old/recipients")
+	for _, address := range []string{"all@" + domain, "board@" + domain, "former@" + domain, "trap@" + domain, "hr@" + domain,
+		"hr+x@" + domain, "hr@other.example", "ann@other.example"} {
+		if err := p.node.Inbound("x@elsewhere.example", address, []byte("Subject: closed\r\n\r\ntext\r\n")); !strings.Contains(fmt.Sprint(err), "5.7.") {
+			t.Errorf("a stranger's mail to %s: got %v, want a refusal", address, err)
 		}
 	}
 	p.node.MustReceive("x@elsewhere.example", "public@"+domain, "open", "")
+	p.node.MustReceive("x@elsewhere.example", "jobs@"+domain, "open", "")
+	p.run("echo 'Subject: local' | trivet sendmail hr@test.example")
 
-	p.run("trivet group remove all@test.example; trivet alias add all@test.example ann@test.example bob@test.example")
-	p.fails("trivet switch check old/recipients", "2 of 9 addresses", "(senders: local)", "trivet group add --senders")
+	p.run("trivet spam sender remove hr@test.example '*'")
+	p.fails("trivet switch check old/recipients", "such as hr@test.example", "trivet spam sender reject")
+	p.run("trivet alias import old/virtual; trivet group remove all@test.example; trivet alias add all@test.example ann@test.example bob@test.example")
+	p.fails("trivet switch check old/recipients", "such as all@test.example", "(senders: local)", "trivet group add --senders")
 	p.fails("trivet alias import old/virtual", "an open alias here")
 }
 

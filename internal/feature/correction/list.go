@@ -35,6 +35,10 @@ func listedRule(r state.Rule) Listed {
 // domain that other filters use.
 func CanonicalSender(written string) (string, error) {
 	name := strings.TrimSpace(written)
+	if name == state.Strangers {
+		return name, nil
+	}
+
 	for _, prefix := range []string{"*@", "@", "*."} {
 		name = strings.TrimPrefix(name, prefix)
 	}
@@ -117,8 +121,24 @@ func (s Service) canonicalRule(ctx context.Context, r state.Rule) (_ state.Rule,
 	}
 
 	r.At = s.Now().UnixMilli()
-	r.Sender, err = CanonicalSender(r.Sender)
+	if r.Sender, err = CanonicalSender(r.Sender); r.Sender == state.Strangers {
+		return r, s.checkClosing(r)
+	}
 	return r, err
+}
+
+// checkClosing refuses a rule for [state.Strangers] that would have no effect.
+func (s Service) checkClosing(r state.Rule) error {
+	const op = "list the sender *"
+
+	switch {
+	case r.Action != state.Reject || !strings.Contains(r.Scope, "@"):
+		return &storage.Error{Op: op, Kind: storage.KindInvalid,
+			Hint: "* stands for all other servers, and only an account can reject it; otherwise give an address or a domain"}
+	case s.Store.Level() < state.StrangersLevel:
+		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Hint: "an older node would ignore it; upgrade all nodes"}
+	}
+	return nil
 }
 
 // ErrLocalSender refuses to block a user of this server, whose mail does not pass the filter.

@@ -51,6 +51,7 @@ var (
 var (
 	errLoop      = refuse(554, 4, 6, "Mail loop detected: too many hops, or the message was forwarded back here")
 	errNoUser    = refuse(550, 1, 1, "No such user here")
+	errClosed    = refuse(550, 7, 1, "The recipient does not accept mail from this sender")
 	errNoRelay   = refuse(550, 7, 1, "Relaying denied")
 	errOverQuota = refuse(452, 2, 2, "Mailbox full")
 	errTemporary = refuse(451, 3, 0, "Temporary failure, try again")

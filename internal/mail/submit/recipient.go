@@ -85,6 +85,10 @@ func (t *Transaction) resolve(ctx context.Context, r *Recipient) error {
 		return t.acceptExternal(ctx, r)
 	}
 
+	if err := t.checkOpen(ctx, r.Target); err != nil {
+		return err
+	}
+
 	left, refusals, err := t.router(nil).admitRecipient(ctx, r)
 	if err != nil {
 		return err
@@ -93,6 +97,19 @@ func (t *Transaction) resolve(ctx context.Context, r *Recipient) error {
 		return refused
 	}
 	return nil
+}
+
+// checkOpen refuses another server's mail for the address of an account that takes none.
+func (t *Transaction) checkOpen(ctx context.Context, to storage.Recipient) error {
+	if t.submitted() || t.service.cfg.Closed == nil {
+		return nil
+	}
+
+	closed, err := t.service.cfg.Closed(ctx, to.Route)
+	if closed {
+		return errClosed
+	}
+	return err
 }
 
 // refusalOf returns why no destination of a hosted address takes a message of some size, or nil.

@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/notice"
+	"trivet/internal/mail/route"
 	"trivet/internal/mail/sendas"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/spam"
@@ -78,6 +79,8 @@ type Config struct {
 	// AskShared returns the refusal of a recipient by the server that shares its domain, or nil. client
 	// is zero, or else has sent the message, which is not passed back to it.
 	AskShared func(ctx context.Context, recipient string, client netip.Addr) *Error
+	// Closed, if set, reports whether the first address of a route takes no mail from other servers.
+	Closed func(context.Context, route.Route) (bool, error)
 	// Scanner, if set, checks users' messages for viruses. An error that wraps [spam.ErrTemporary] defers
 	// the message.
 	Scanner spam.Check

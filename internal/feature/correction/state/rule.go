@@ -3,11 +3,13 @@ package state
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/base/memo"
+	"trivet/internal/mail/route"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -19,6 +21,10 @@ const (
 	MaxRules = 5000
 	// Server is the scope of the rules for all mail.
 	Server = "*"
+	// Strangers is the sender of a rule that closes an account's address to other servers; see [Store.Closed].
+	Strangers = "*"
+	// StrangersLevel is the feature level from which every node heeds such a rule.
+	StrangersLevel = 21
 )
 
 const rulesChanged engine.Topic = "sender rules"
@@ -36,7 +42,7 @@ const (
 // Rule allows or blocks a sender by name. Its names are canonical.
 type Rule struct {
 	Scope  string `cbor:"1,keyasint"` // an account's address, a hosted domain, or [Server]
-	Sender string `cbor:"2,keyasint"` // an address or a domain
+	Sender string `cbor:"2,keyasint"` // an address, a domain, or [Strangers]
 	Action Action `cbor:"3,keyasint,omitempty"`
 	At     int64  `cbor:"-"` // Unix milliseconds
 }
@@ -63,6 +69,18 @@ func (s *Store) Rules(ctx context.Context, scope string) (map[string]Rule, error
 		}
 		return bySender, err
 	})
+}
+
+// Closed reports whether a route begins at an account that rejects [Strangers], under any spelling of its
+// address. An alias or a group that leads to it is an address of its own, and stays open.
+func (s *Store) Closed(ctx context.Context, r route.Route) (bool, error) {
+	i := slices.IndexFunc(r, func(s route.Step) bool { return s.Kind != route.Spelling && s.Kind != "" })
+	if i < 0 || r[i].Kind != route.Account {
+		return false, nil
+	}
+
+	rules, err := s.Rules(ctx, r[i].Address)
+	return rules[Strangers].Action == Reject, err
 }
 
 // SetRule adds a rule, or replaces the one with the same scope and sender.

@@ -19,7 +19,7 @@ END {
   for (i = 1; i <= count; i++) recipients[order[i]] = follow(order[i], 0)
   top = ""
   addPeople()
-  for (i = 1; i <= count; i++) if (!(order[i] in twin)) targets[order[i]] = follow(order[i], 1)
+  for (i = 1; i <= count; i++) if (!(order[i] in twin) || isClosedAlone(order[i])) targets[order[i]] = follow(order[i], 1)
   if (!unanswered) write()
 }
 
@@ -284,15 +284,17 @@ function splitTargets(text, target,   n, t) {
 
 function quoted(text) { gsub(/"/, "\"\"", text); return "\"" text "\"" }
 
-# writeEntry writes the lines for 'alias import', which makes a group of an alias that has a rule for senders.
+# writeEntry writes the lines for 'alias import', which closes an address that has a rule for senders.
 function writeEntry(address, rule) {
   if (address ~ /^@/ && aliasOf(address) != "" && rule == "") { print address " @" aliasOf(address) >"old/virtual"; return }
   if (address ~ /^@/) print substr(address, 2) " domain" >"old/virtual"
 
   if (rule != "" && address ~ /^@/) { notes[address ": its catch-all or alias domain, since strangers were refused there"] = 1; return }
-  if (rule != "" && address in account) { notes[address ": that strangers were refused; an account takes mail from anybody"] = 1; rule = "" }
-  if (rule ~ /listed/) notes[address ": who may write to it; name them with 'trivet group set " address " --allow ADDRESS'"] = 1
-  if (targets[address] != "" && targets[address] != address) print address " " targets[address] rule >"old/virtual"
+  if (address in account) {
+    if (rule ~ /listed|members/) notes[address ": that its colleagues were refused too; the account refuses only other servers"] = 1
+    if (rule != "" && targets[address] == "") targets[address] = address
+  } else if (rule ~ /listed/) notes[address ": who may write to it; name them with 'trivet group set " address " --allow ADDRESS'"] = 1
+  if (targets[address] != "" && (targets[address] != address || rule != "")) print address " " targets[address] rule >"old/virtual"
 }
 
 function write(   i, address, field, text, rule) {

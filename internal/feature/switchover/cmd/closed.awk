@@ -17,15 +17,18 @@ function sendersOf(address,   name, senders) {
   return senders
 }
 
-# sendersWithTwin is like sendersOf. In Trivet, the name of a closed alias in an alias domain is closed too.
+# sendersWithTwin is like sendersOf. In Trivet, the name of a closed address in an alias domain is closed too.
 function sendersWithTwin(address,   senders) {
   senders = sendersOf(address)
-  if (senders != "" || !(address in twin) || twin[address] !~ /.@/ || twin[address] in account) return senders
+  if (senders != "" || !(address in twin) || twin[address] !~ /.@/) return senders
 
   senders = sendersOf(twin[address])
   if (senders != "") notes[address ": that strangers could write to " twin[address] " under this name"] = 1
   return senders
 }
+
+# isClosedAlone reports whether an address of an alias domain is closed, but not the one for which it stands.
+function isClosedAlone(address) { return closedTo[address] != "" && twin[address] ~ /.@/ && closedTo[twin[address]] == "" }
 
 # isTurnedAway reports whether an address has moved, or has the transport "error". A virtual alias goes before both.
 function isTurnedAway(address) {

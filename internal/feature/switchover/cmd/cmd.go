@@ -94,7 +94,8 @@ func differences(c part.Comparison) error {
 func nextStep(a part.Address) string {
 	switch {
 	case a.SendersBefore != a.SendersNow:
-		return "say who may write with 'trivet group add --senders' or 'trivet group set --senders'"
+		return "say who may write with 'trivet group add --senders' or 'trivet group set --senders', or close an account with " +
+			`"trivet spam sender reject ADDRESS '*'"`
 	case slices.Contains(a.Before, "(discarded)"):
 		return "to discard mail, add an account whose Sieve script is 'discard;' with 'trivet sieve set --activate'"
 	case slices.ContainsFunc(a.Before, func(name string) bool { return strings.HasPrefix(name, "(") }):

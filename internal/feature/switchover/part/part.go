@@ -117,7 +117,15 @@ func hasSameSenders(a Address) bool {
 
 // senders returns the widest rule under which somebody gets the mail for an address.
 func (c checker) senders(ctx context.Context, to storage.Recipient) (storage.GroupSenders, error) {
-	for senders := storage.SendersAnyone; len(to.Groups) > 0; senders++ {
+	senders := storage.SendersAnyone
+	switch closed, err := c.store.Corrections.Closed(ctx, to.Route); {
+	case err != nil:
+		return senders, err
+	case closed:
+		senders = storage.SendersDomain
+	}
+
+	for ; len(to.Groups) > 0; senders++ {
 		var closed []string
 		for _, g := range to.Groups {
 			if g.Senders > senders {
@@ -133,7 +141,7 @@ func (c checker) senders(ctx context.Context, to storage.Recipient) (storage.Gro
 			return senders, err
 		}
 	}
-	return storage.SendersAnyone, nil
+	return senders, nil
 }
 
 func checkForm(entries []virtual.Entry) error {
