@@ -11,7 +11,7 @@ import (
 
 // allows reports whether a rule's audience includes an account. A removal clears an address from the site's own
 // rules, but cannot change a deployment. So there, an address counts only for whoever had it at the time, or got it
-// first: a new Kim does not open what was deployed for the Kim who has left.
+// first: a new Kim does not open what was deployed for the Kim who has left. The same holds for a group.
 func (r *release) allows(ctx context.Context, store *storage.Store, rule *rules.Rule, a storage.Account) (bool, error) {
 	if !slices.Contains(r.Config.Rules, rule) {
 		return Includes(ctx, store, rule.Allow, a.Address)
@@ -42,7 +42,7 @@ func (r *release) includesHolder(ctx context.Context, store *storage.Store, entr
 	return Includes(ctx, store, valid, a.Address)
 }
 
-// Vacated lists, for each environment, the accounts that its deployment names but does not admit.
+// Vacated lists, for each environment, the accounts and groups that its deployment names but does not admit.
 func Vacated(ctx context.Context, store *storage.Store) (all []Change, _ error) {
 	catalogue, err := store.Sites.Catalogue(ctx)
 	if err != nil {
@@ -71,7 +71,7 @@ func Vacated(ctx context.Context, store *storage.Store) (all []Change, _ error) 
 func (d *Deployment) laterHolders(ctx context.Context, store *storage.Store) (addresses []string, _ error) {
 	for _, rule := range d.Config.Rules {
 		for _, entry := range rule.Allow {
-			a, err := store.AccountByAddress(ctx, entry)
+			a, err := holderOf(ctx, store, entry)
 			if kind := storage.KindOf(err); kind == storage.KindNotFound || kind == storage.KindInvalid {
 				continue
 			} else if err != nil {
@@ -90,15 +90,29 @@ func (d *Deployment) laterHolders(ctx context.Context, store *storage.Store) (ad
 	return addresses, nil
 }
 
-// isVoid reports whether an entry of an audience is an address that somebody other than a has given up since the
-// deployment.
-func (d *Deployment) isVoid(ctx context.Context, store *storage.Store, entry string, a storage.Account) (bool, error) {
-	if !isAddress(entry) {
-		return false, nil
+// holderOf returns the account that an entry of an audience names. For a group, it has only the address.
+func holderOf(ctx context.Context, store *storage.Store, entry string) (storage.Account, error) {
+	if address, isGroup := groupOf(entry); isGroup {
+		g, err := store.Group(ctx, address)
+		return storage.Account{Address: g.Address}, err
 	}
+	return store.AccountByAddress(ctx, entry)
+}
 
-	since, err := store.People.HeldSince(ctx, a.ID, entry)
+// isVoid reports whether an entry of an audience is a group that was removed since the deployment, or an address that
+// somebody other than a has given up since then.
+func (d *Deployment) isVoid(ctx context.Context, store *storage.Store, entry string, a storage.Account) (_ bool, err error) {
+	var since int64
+	if address, isGroup := groupOf(entry); isGroup {
+		since, err = store.People.GroupSince(ctx, address)
+	} else if isAddress(entry) {
+		since, err = store.People.HeldSince(ctx, a.ID, entry)
+	}
 	return since > d.Position, err
+}
+
+func groupOf(entry string) (address string, isGroup bool) {
+	return strings.CutPrefix(strings.ToLower(entry), "group:")
 }
 
 func isAddress(entry string) bool {

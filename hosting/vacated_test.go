@@ -48,3 +48,24 @@ func TestDeploymentOfAnEarlierLevelAdmitsNoLaterHolder(t *testing.T) {
 		t.Errorf("got %v (%v), want that Kim is still not admitted", changes, err)
 	}
 }
+
+func TestNextGroupOfANameOpensNoDeployedPage(t *testing.T) {
+	const kim, board = "kim@example.org", "board@example.org"
+	deployment := files{"index.html": "home", "site.toml": `rule = [{allow = ["group:Board@example.org"]}]`}
+	f := newFixture(t, deployment)
+	f.addUser(kim)
+	group := storage.Group{Address: board, Owner: kim, Members: []string{kim}}
+	f.Must(f.CreateGroup(t.Context(), group)) // the first holder
+	f.get(200, www+"/", basic(kim, password))
+
+	f.Must(f.RemoveGroup(t.Context(), board))
+	f.Must(f.CreateGroup(t.Context(), group))
+	f.get(403, www+"/", basic(kim, password))
+
+	if changes, err := Vacated(t.Context(), f.Store); len(changes) != 1 || fmt.Sprint(changes[0].Names) != "["+board+"]" {
+		t.Errorf("got %v (%v), want the group for one site", changes, err)
+	}
+
+	f.deploy(deployment)
+	f.get(200, www+"/", basic(kim, password))
+}

@@ -256,6 +256,9 @@ func applyRemoveGroup(t *engine.Tx, b Named) (any, error) {
 	if err == nil {
 		err = notTargeted(t, op, b.Name)
 	}
+	if err == nil {
+		err = noteGroupVacated(t, b.Name)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -139,7 +139,7 @@ func clearMentions(t *engine.Tx, address string, remove func() error) error {
 }
 
 // noteVacated remembers that an account has given up an address, or, with account 0, that a domain
-// is gone. Only a hash is stored, so the row can outlive an erasure.
+// or a group is gone. Only a hash is stored, so the row can outlive an erasure.
 func noteVacated(t *engine.Tx, name string, account int64) error {
 	if t.Level < vacateLevel {
 		return nil

@@ -108,8 +108,8 @@ var schema = []engine.Step{
 		`CREATE TABLE former_domain (domain_id INTEGER PRIMARY KEY, successor_id INTEGER NOT NULL)
 			STRICT`,
 	}},
-	// SHA-256 hashes of addresses that accounts have given up, and of removed domains (account_id
-	// 0). Rows with an id below the column until were written while the former holder had the name.
+	// SHA-256 hashes of addresses that accounts have given up, and of removed domains and groups
+	// (account_id 0). Rows with an id below the column until were written while the former holder had the name.
 	{Version: 37, Piece: 20, SQL: []string{
 		`CREATE TABLE vacated_name (hash BLOB NOT NULL, account_id INTEGER NOT NULL,
 			until INTEGER NOT NULL, PRIMARY KEY (hash, account_id)) STRICT, WITHOUT ROWID`,

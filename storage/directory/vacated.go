@@ -91,6 +91,39 @@ func noteAddressVacated(t *engine.Tx, address string, account int64) (err error)
 	return err
 }
 
+// vacatedGroupLevel is the feature level from which the removal of a group is remembered.
+const vacatedGroupLevel = 21
+
+// groupTenure precedes a group's address among the vacated names. So its removal cuts off no history of the address.
+const groupTenure = "group:"
+
+// noteGroupVacated remembers that a group is removed, also under its domain's former names.
+func noteGroupVacated(t *engine.Tx, address string) error {
+	if t.Level < vacatedGroupLevel {
+		return nil
+	}
+
+	former, err := underFormerDomains(t, address)
+	for _, name := range append(former, address) {
+		if err == nil {
+			err = noteVacated(t, groupTenure+name, 0)
+		}
+	}
+	return err
+}
+
+// GroupSince returns the id below which a group's address meant an earlier group; 0: there was none.
+func (s *People) GroupSince(ctx context.Context, address string) (int64, error) {
+	address, err := Canonical(address)
+	if err != nil {
+		return 0, nil // no group can have had it
+	}
+
+	until, err := engine.List(ctx, s.engine, "SELECT max(until) FROM vacated_name WHERE hash IN (?, ?)",
+		func(st *sqlite.Stmt) int64 { return st.ColumnInt64(0) }, nameHash(groupTenure+address), nameHash(DomainOf(address)))
+	return cmp.Or(until...), err
+}
+
 // noteFormerDomainVacated records the addresses that accounts lose with their domain's former name.
 func noteFormerDomainVacated(t *engine.Tx, domain int64, name string) error {
 	if t.Level < TenureLevel {
