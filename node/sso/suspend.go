@@ -2,7 +2,6 @@ package sso
 
 import (
 	"context"
-	"errors"
 
 	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/journal"
@@ -49,28 +48,6 @@ func (s suspension) end(ctx context.Context) (done bool, err error) {
 		return false, err
 	}
 	return s.note("account.enable", s.store.Identities.Resume(ctx, s.link))
-}
-
-// revoke deletes the account's sessions, devices and app passwords. It writes nothing if there are
-// none.
-func (s suspension) revoke(ctx context.Context) error {
-	sessions, err := s.store.WebSessions(ctx, s.account.ID)
-	if len(sessions) > 0 {
-		_, err = s.note("session.end", s.store.EndWebSessions(ctx, s.account.ID, 0))
-	}
-	devices, failure := s.store.Identities.Devices(ctx, s.account.ID)
-	if len(devices) > 0 {
-		_, failure = s.store.Identities.RevokeDevices(ctx, s.account.ID, 0)
-		_, failure = s.note("oauth.device.revoke", failure)
-	}
-	err = errors.Join(err, failure)
-	have, unreadable := s.store.Credentials(ctx, s.account.Address)
-	for _, password := range have.AppPasswords {
-		_, failure := s.note("password.remove",
-			s.store.RemoveAppPassword(ctx, s.account.Address, password.Name))
-		err = errors.Join(err, failure)
-	}
-	return errors.Join(err, unreadable)
 }
 
 // note journals the result of a change, unless somebody else's change has made it needless.

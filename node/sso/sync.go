@@ -243,10 +243,5 @@ func (s *Service) follow(
 	if done {
 		*changed = append(*changed, p.Address)
 	}
-	// A missing entry is often an accident, so the credentials stay for its return. A block is
-	// somebody's decision, perhaps after a theft.
-	if p.standing == blocked {
-		err = errors.Join(err, suspension.revoke(ctx))
-	}
 	return errors.Join(err, s.entitle(ctx, at, policy, account, groups))
 }

@@ -73,17 +73,16 @@ func (f fixture) credentials(user string) int {
 func TestLeaversAndTheirReturn(t *testing.T) {
 	f := newFixture(t)
 	d := f.withDirectory("ann", "bob", "cy")
+	f.equip("ann")
 	for _, c := range []struct {
 		attribute  string
 		away, back []string
-		kept       int
 	}{
-		{"userAccountControl", []string{"514"}, []string{"512"}, 0},
-		{"accountExpires", []string{"132000000000000000"}, []string{"0"}, 0},
-		{"nsAccountLock", []string{"true"}, nil, 0},
-		{"mail", nil, []string{"ann@example.org"}, 3},
+		{"userAccountControl", []string{"514"}, []string{"512"}},
+		{"accountExpires", []string{"132000000000000000"}, []string{"0"}},
+		{"nsAccountLock", []string{"true"}, nil},
+		{"mail", nil, []string{"ann@example.org"}},
 	} {
-		f.equip("ann")
 		d.Set(annDN, c.attribute, c.away...)
 		if err := f.bind("ann"); !errors.Is(err, auth.ErrCredentials) {
 			t.Errorf("%s: login: %v", c.attribute, err)
@@ -95,7 +94,7 @@ func TestLeaversAndTheirReturn(t *testing.T) {
 		}
 		d.Set(annDN, c.attribute, c.back...)
 		f.syncs("[] [ann@example.org]")
-		if ann := f.account("ann"); ann.Disabled || !ann.Admin || f.credentials("ann") != c.kept {
+		if ann := f.account("ann"); ann.Disabled || !ann.Admin || f.credentials("ann") != 3 {
 			t.Errorf("%s: back with %d credentials: %+v", c.attribute, f.credentials("ann"), ann)
 		}
 	}

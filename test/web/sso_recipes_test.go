@@ -206,10 +206,11 @@ func followDirectoryRecipe(t *testing.T, url, ca string, set func(dn, name strin
 	set(idptest.Staff("Cy"), "userAccountControl", "514")
 	r.Run("sso sync", `"disabled":["cy@example.org"]`)
 	r.Until("account connection list cy@example.org", `"connections":[]`)
+	r.Has(r.IMAP("cy@example.org", phone), "t1 NO")
+	r.Has(browser.Get("/account"), "!cy@example.org")
 	set(idptest.Staff("Cy"), "userAccountControl", "512")
 	r.Run("sso sync", `"enabled":["cy@example.org"]`)
-	r.Run("account app-password list cy@example.org", "!phone")
-	r.Has(browser.Get("/account"), "!cy@example.org")
+	r.Has(r.IMAP("cy@example.org", phone), "t1 OK")
 
 	r.Run("alert set --every 100ms --mute blocklist")
 	set(idptest.Staff("Cy"), "accountExpires", "132000000000000000")
