@@ -1,5 +1,7 @@
 package engine
 
+import "zombiezen.com/go/sqlite"
+
 // Nothing tells a node that its disk was rolled back to a snapshot. So the commands of each leader, and of each start
 // of a single node, form an epoch, which avoids whatever a lost history may have given to clients. Beginning one only
 // skips IDs. Other counters skip when they next change, and sync states stay valid unless they name a skipped ID.
@@ -46,7 +48,7 @@ func (t *Tx) Stamp() int64 {
 }
 
 func applyBeginEpoch(t *Tx, _ struct{}) (any, error) {
-	began, err := readNumber(t.DB, settingEpochBegan)
+	began, err := EpochBegan(t.DB)
 	if err != nil {
 		return nil, err
 	}
@@ -86,4 +88,37 @@ func IsLost(c *Conn, stamp int64) (bool, error) {
 	}
 
 	return c.Row("SELECT 1 FROM (SELECT next FROM skipped_id WHERE first <= ?1 ORDER BY first DESC LIMIT 1) WHERE ?1 < next", nil, stamp)
+}
+
+// EpochBegan returns when the epoch began, in Unix milliseconds.
+func EpochBegan(c *Conn) (int64, error) { return readNumber(c, settingEpochBegan) }
+
+// FirstIDOf returns what [Tx.FirstID] was in a command since the last leap.
+func FirstIDOf(c *Conn, index uint64) (int64, error) {
+	gap, err := gapOf(c, func(gap int64) int64 { return FirstID(index) + gap })
+	return FirstID(index) + gap, err
+}
+
+// IndexOf returns the log index of the command that has given out an ID since the last leap.
+func IndexOf(c *Conn, id int64) (int64, error) {
+	gap, err := gapOf(c, func(int64) int64 { return id })
+	return (id - gap) / IDsPerCommand, err
+}
+
+// gapOf goes back through the epochs, and returns the gap of the first one that has the ID which results from its gap.
+func gapOf(c *Conn, id func(gap int64) int64) (int64, error) {
+	gap, err := ReadIDGap(c)
+	if err != nil {
+		return 0, err
+	}
+
+	err = c.Rows("SELECT first, next FROM skipped_id ORDER BY first DESC", func(st *sqlite.Stmt) bool {
+		first, next := st.ColumnInt64(0), st.ColumnInt64(1)
+		if id(gap) >= next {
+			return false
+		}
+		gap -= next - first
+		return true
+	})
+	return gap, err
 }

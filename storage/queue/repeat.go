@@ -3,6 +3,7 @@ package queue
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 
 	"trivet/storage/engine"
 )
@@ -36,18 +37,35 @@ func (s *Store) traceRepeat(ctx context.Context, all []Delivery) (string, error)
 	}
 	repeat := *all[0].Trail
 
-	together := requestID(all)
-	names, err := engine.List(ctx, s.engine, `SELECT t.name FROM request r JOIN trail t
-		ON t.id >= r."index" * ?1 AND t.id < (r."index" + 1) * ?1
-		WHERE r.id IN (?2, ?3) ORDER BY t.id LIMIT 1`,
-		engine.FirstText, int64(engine.IDsPerCommand), together[:], all[0].Transaction[:])
-	first := cmp.Or(names...)
+	var first string
+	err := s.engine.Snapshot(ctx, func(c *engine.Conn) (err error) {
+		first, err = firstTrace(c, all)
+		return err
+	})
 	if err != nil || first == "" || first == repeat.ID {
-		return "", err
+		return "", engine.ReadError("find the repeated message", err)
 	}
 
 	repeat.ID = first
 	return first, s.NoteRepeat(ctx, repeat)
+}
+
+// firstTrace returns the ID of the trace that the command with the request ID of some deliveries has begun, or "".
+func firstTrace(c *engine.Conn, all []Delivery) (string, error) {
+	together := requestID(all)
+	indexes, err := c.Integers(`SELECT "index" FROM request WHERE id IN (?, ?) ORDER BY 1`, together[:], all[0].Transaction[:])
+	for _, index := range indexes {
+		id, err := engine.FirstIDOf(c, uint64(index))
+		if err != nil {
+			return "", err
+		}
+
+		names, err := c.Texts("SELECT name FROM trail WHERE id >= ? AND id < ? ORDER BY id LIMIT 1", id, id+engine.IDsPerCommand)
+		if err != nil || len(names) > 0 {
+			return cmp.Or(names...), err
+		}
+	}
+	return "", err
 }
 
 type endRetries struct {
@@ -62,7 +80,22 @@ func (s *Store) EndRetries(ctx context.Context, trace string) error {
 
 // applyEndRetries frees the request IDs of a transaction. Their rows stay, because a replay reads them.
 func applyEndRetries(t *engine.Tx, b endRetries) (any, error) {
+	ids, err := t.DB.Integers("SELECT id FROM trail WHERE name = ? AND via <> ?", b.Trace, ViaQueue)
+	if err != nil {
+		return nil, err
+	}
+
+	indexes := make([]int64, len(ids))
+	for i, id := range ids {
+		indexes[i] = id / engine.IDsPerCommand // earlier levels overlook the gap of a leap
+		if t.Level >= engine.EpochLevel {
+			if indexes[i], err = engine.IndexOf(t.DB, id); err != nil {
+				return nil, err
+			}
+		}
+	}
+
+	list, _ := json.Marshal(indexes) // numbers always encode
 	return t.DB.Exec(`UPDATE request SET id = unhex(hex(id) || printf('%016x', "index"))
-		WHERE "index" IN (SELECT id / ? FROM trail WHERE name = ? AND via <> ?)`,
-		int64(engine.IDsPerCommand), b.Trace, ViaQueue)
+		WHERE "index" IN (SELECT value FROM json_each(?))`, string(list))
 }
