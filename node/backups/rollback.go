@@ -135,5 +135,9 @@ func (s *Scheduler) noteAhead(ctx context.Context, b backup.Backup) (err error) 
 	}
 	s.Log.Error("the state is older than its backup: a disk snapshot was restored",
 		"backup", b.ID, "hint", "see 'trivet doctor'")
+
+	if err := s.Store.Gate.Leap(ctx, 0); err != nil { // a snapshot with the machine's memory resumes in its epoch
+		return err
+	}
 	return s.SaveSetting(ctx, settingBackupAhead, b)
 }

@@ -1,6 +1,7 @@
 package mailbox
 
 import (
+	"cmp"
 	"context"
 
 	"zombiezen.com/go/sqlite"
@@ -20,8 +21,9 @@ const (
 
 // skipUIDs returns the first UID that a mailbox gives out in this epoch, which is at least next.
 func skipUIDs(t *engine.Tx, mailbox, next int64) (int64, error) {
-	previous, err := engine.LastLeap(t.DB)
-	if err != nil {
+	previous, leapErr := engine.LastLeap(t.DB)
+	began, err := engine.EpochBegan(t.DB)
+	if err := cmp.Or(leapErr, err); err != nil {
 		return 0, err
 	}
 
@@ -32,9 +34,11 @@ func skipUIDs(t *engine.Tx, mailbox, next int64) (int64, error) {
 		return 0, err
 	}
 
-	uid, byClock := u.firstOfEpoch(previous, t.At)
+	// The ceiling of the epoch's beginning leaves room for an import, before a restore continues at that of its own time.
+	at := max(began, previous)
+	uid, byClock := u.firstOfEpoch(previous, at)
 	if byClock {
-		u.leapt = t.At
+		u.leapt = at
 	}
 	_, err = t.DB.Exec("UPDATE mailbox SET uid_epoch = ?, leapt = ? WHERE id = ?", t.Epoch(), u.leapt, mailbox)
 	return uid, err
@@ -50,6 +54,10 @@ func (u uidSpace) firstOfEpoch(previous, now int64) (uid int64, byClock bool) {
 	wheel := (lastUID-u.next)>>17 + 1
 	return u.next + wheel + max(now, 0)%wheel, false
 }
+
+// validityStep returns by how much UIDVALIDITY advances for a new mailbox if the account's last value is well ahead of the
+// clock. Only that step then tells the mailbox from one of a lost history.
+func validityStep(t *engine.Tx) int64 { return 1 + t.Epoch()/engine.IDsPerCommand%1024 }
 
 // lastModSeq returns the modification sequence after which a mailbox's next change follows.
 func lastModSeq(t *engine.Tx, mailbox int64) (modseq int64, _ error) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"trivet/storage"
+	"trivet/storage/storagetest"
 )
 
 // rollBack goes back to a backup without noticing.
@@ -97,4 +98,36 @@ func TestNewestCountsAcrossSkippedUIDs(t *testing.T) {
 			t.Errorf("the newest %d are %d, %v; want %d", n, len(items), err, want)
 		}
 	}
+}
+
+func TestFolderOfALostHistoryIsNotMistakenForANewOne(t *testing.T) {
+	m := newTimeMachine(t, month)
+	m.Must(m.Engine().Leap(t.Context(), 0)) // UIDVALIDITY is now ahead of the clock
+	m.NewEpoch()
+	m.backUp()
+
+	seen := map[uint32]bool{}
+	for range 3 {
+		m.Must(storagetest.ErrorOf(m.CreateMailbox(t.Context(), m.account.ID, "Orders", "")))
+		validity := uint32(m.Count("SELECT uidvalidity FROM mailbox WHERE name = 'Orders'"))
+		if seen[validity] {
+			t.Errorf("two folders have the UIDVALIDITY %d", validity)
+		}
+		seen[validity] = true
+
+		m.Clock.Advance(time.Second)
+		m.rollBack(0)
+	}
+}
+
+func TestRestoreCoversAnImportOfALongRun(t *testing.T) {
+	m := newTimeMachine(t, 12*month)
+	m.NewEpoch()
+	m.Clock.Advance(24 * time.Hour)
+	m.backUp()
+
+	m.deliver()
+	m.pretendImport(100_000)
+	m.goBack(0, 0)
+	m.deliver()
 }

@@ -213,9 +213,9 @@ func mailboxID(t *engine.Tx, op string, account int64, name string) (int64, erro
 // account's last value, so that no name gets the same value twice (RFC 9051 section 2.3.1.1).
 func createMailbox(t *engine.Tx, account int64, name string, use SpecialUse) (int64, error) {
 	var validity int64
-	found, err := t.DB.Row(`UPDATE account SET uidvalidity = max(uidvalidity + 1, ?) WHERE id = ?
+	found, err := t.DB.Row(`UPDATE account SET uidvalidity = max(uidvalidity + iif(uidvalidity > ?1 + 60, ?3, 1), ?1) WHERE id = ?2
 		RETURNING uidvalidity`,
-		func(st *sqlite.Stmt) { validity = st.ColumnInt64(0) }, t.At/1000, account)
+		func(st *sqlite.Stmt) { validity = st.ColumnInt64(0) }, t.At/1000, account, validityStep(t))
 	if err != nil {
 		return 0, err
 	}
