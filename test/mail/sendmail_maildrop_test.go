@@ -42,7 +42,10 @@ func TestSendmailWaitsForTheNode(t *testing.T) {
 	for range 2 {
 		m.shell(`printf 'To: ann, kim\nSubject: RAID\n\ndegraded\n' | ./sendmail -t`, 0, "the message waits")
 	}
-	m.shell(`printf 'Subject: typo\n\nthe output\n' | ./sendmail kim`, 0)
+
+	// The data's disk may be missing, as early in a boot.
+	m.shell(`chmod go-w "$(dirname "$TRIVET_DATA")"; mv "$TRIVET_DATA" "$TRIVET_DATA.away"
+		printf 'Subject: typo\n\nthe output\n' | ./sendmail kim; mv "$TRIVET_DATA.away" "$TRIVET_DATA"`, 0)
 
 	saved := t.TempDir()
 	m.shell("cp -a "+m.maildrop()+"/. "+saved, 0)
@@ -112,7 +115,7 @@ func TestSendmailTrustsNoStrangersMaildrop(t *testing.T) {
 	t.Parallel()
 	need.Root(t)
 	m := stopped(t)
-	m.shell(`chown nobody `+m.maildrop()+`; chmod 3777 `+m.maildrop()+`; echo secret | ./sendmail ann`, 75, "not sent", "a folder of the node's user")
+	m.shell(`chmod 1777 "$(dirname "$TRIVET_DATA")"; chown nobody `+m.maildrop()+`; chmod 3777 `+m.maildrop()+`; echo secret | ./sendmail ann`, 75, "not sent", "a folder of the node's user")
 	if files := m.waiting(); len(files) > 0 {
 		t.Errorf("the stranger has got %s", files)
 	}

@@ -1,6 +1,7 @@
 package sendmail
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -45,15 +46,38 @@ func MaildropOf(dir string) Maildrop {
 
 func (m Maildrop) path(name string) string { return filepath.Join(string(m), name) }
 
-// check returns an error unless the maildrop is as the node makes it. Beside a data directory in /tmp, anybody could
-// have made it.
-func (m Maildrop) check(owner uint32) error {
+// check returns the maildrop's owner, and an error unless it is as the node makes it.
+func (m Maildrop) check() (owner uint32, _ error) {
 	info, err := os.Lstat(string(m))
+	if err != nil {
+		return 0, err
+	}
+	if info.Mode() != maildropMode {
+		return 0, m.errUnfit()
+	}
+
+	owner, _ = ownerOf(info)
+	return owner, nil
+}
+
+func (m Maildrop) errUnfit() error {
+	return fmt.Errorf("%s must be a folder of the node's user, with the mode 3777", m)
+}
+
+// checkTrusted returns an error if a stranger may have made the maildrop of a data directory, as in /tmp. Elsewhere the
+// directory need not exist, for its disk may not be mounted yet.
+func (m Maildrop) checkTrusted(dir string) error {
+	owner, err := m.check()
 	if err != nil {
 		return err
 	}
-	if uid, _ := ownerOf(info); info.Mode() != maildropMode || uid != owner && uid != 0 {
-		return fmt.Errorf("%s must be a folder of the node's user, with the mode 3777", m)
+	parent, err := os.Stat(filepath.Dir(string(m)))
+	if err != nil || parent.Mode()&0o022 == 0 || owner == 0 {
+		return err
+	}
+
+	if _, node, err := socketOf(dir); err != nil || owner != node {
+		return m.errUnfit()
 	}
 	return nil
 }
@@ -68,8 +92,12 @@ func (m Maildrop) Create() error {
 		return err
 	}
 
-	if err := m.check(uint32(os.Geteuid())); err != nil {
+	owner, err := m.check()
+	if err != nil {
 		return err
+	}
+	if self := uint32(os.Geteuid()); owner != self && self != 0 { // only they can remove others' files
+		return m.errUnfit()
 	}
 	return checkWritable(string(m))
 }
@@ -101,16 +129,11 @@ func (m Maildrop) files() iter.Seq2[fs.FileInfo, error] {
 
 // leave puts a message into the maildrop of a data directory, which may be named by a link.
 func leave(dir string, e Envelope, content []byte) error {
-	_, owner, err := socketOf(dir)
-	if err != nil {
-		return err
-	}
-
 	m := MaildropOf(dir)
-	if target, err := filepath.EvalSymlinks(dir); err == nil && m.check(owner) != nil {
+	if target, err := filepath.EvalSymlinks(dir); err == nil && m.checkTrusted(dir) != nil {
 		m = MaildropOf(target)
 	}
-	if err := m.check(owner); err != nil {
+	if err := m.checkTrusted(dir); err != nil {
 		return err
 	}
 	return m.put(e, content)
@@ -122,18 +145,20 @@ func (m Maildrop) put(e Envelope, content []byte) error {
 		return errors.Join(err, fmt.Errorf("the disk of %s is nearly full", m))
 	}
 
+	e.Written = time.Now()
+	envelope, err := json.Marshal(e)
+	if err != nil || len(envelope) >= maxEnvelope {
+		return errors.Join(err, errors.New("the list of recipients is too long"))
+	}
+
 	file, err := os.OpenFile(m.path(e.ID+unfinished), os.O_WRONLY|os.O_CREATE|os.O_EXCL, waitingMode)
 	if err != nil {
 		return err
 	}
 	defer os.Remove(file.Name())
 
-	e.Written = time.Now()
-	err = errors.Join(file.Chmod(waitingMode), json.NewEncoder(file).Encode(e))
-	if err == nil {
-		_, err = file.Write(content)
-	}
-	if err := errors.Join(err, durable.SyncFile(file), file.Close()); err != nil {
+	_, err = io.Copy(file, io.MultiReader(bytes.NewReader(append(envelope, '\n')), bytes.NewReader(content)))
+	if err := errors.Join(err, file.Chmod(waitingMode), durable.SyncFile(file), file.Close()); err != nil {
 		return err
 	}
 

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -83,7 +84,10 @@ func (p *Pickup) list() (files []fs.FileInfo, _ error) {
 // take delivers or bounces a message, and then removes its file. After a crash in between, the node knows the ID.
 func (p *Pickup) take(ctx context.Context, info fs.FileInfo) error {
 	path := p.Maildrop.path(info.Name())
-	err := p.offer(ctx, info.Name())
+	err := errNoMessage
+	if info.Mode().IsRegular() && !strings.HasSuffix(info.Name(), unfinished) {
+		err = p.offer(ctx, info.Name())
+	}
 
 	switch {
 	case errors.Is(err, errNoMessage) && time.Since(info.ModTime()).Abs() > staleAfter:
@@ -99,7 +103,7 @@ func (p *Pickup) take(ctx context.Context, info fs.FileInfo) error {
 func (p *Pickup) offer(ctx context.Context, name string) error {
 	file, err := openUnlinked(p.Maildrop.path(name))
 	if err != nil {
-		return fmt.Errorf("%w: %w", errNoMessage, err)
+		return err
 	}
 	defer file.Close()
 
@@ -114,6 +118,9 @@ func (p *Pickup) offer(ctx context.Context, name string) error {
 
 	in := bufio.NewReaderSize(file, maxEnvelope)
 	e, err := readEnvelope(in)
+	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
+		return err
+	}
 	if err != nil || e.ID != name || e.Size >= info.Size() {
 		return errNoMessage
 	}

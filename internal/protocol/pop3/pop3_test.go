@@ -225,7 +225,7 @@ func TestLogin(t *testing.T) {
 		c.Expect(last...)
 	}
 	capabilities("STLS", ".")
-	c.Say("USER a\r\n"+logIn, "-ERR [AUTH] A login needs TLS", "-ERR [AUTH] A login needs TLS")
+	c.Say("USER a\r\n"+logIn, "-ERR [AUTH] A login needs TLS…", "-ERR [AUTH] A login needs TLS…")
 	c.Say("STLS", ok)
 	c.StartTLS()
 	capabilities("SASL SCRAM-SHA-256-PLUS SCRAM-SHA-256 PLAIN LOGIN", "USER", ".")

@@ -38,9 +38,10 @@ func (m *maildrop) run(ctx context.Context) {
 	}
 }
 
-// missingFinding returns nil on a machine whose programs do not use this sendmail, such as a container.
+// missingFinding returns nil on a machine without a maildrop whose programs do not use this sendmail, such as a container.
 func missingFinding(path sendmail.Maildrop, why error) *health.Finding {
-	if _, err := os.Stat(link); err != nil || otherProgram(link) != "" {
+	_, absent := os.Lstat(string(path))
+	if _, err := os.Stat(link); absent != nil && (err != nil || otherProgram(link) != "") {
 		return nil
 	}
 	return &health.Finding{ID: "sendmail-maildrop", Check: health.Say("sendmail"), Status: health.Warn,
