@@ -35,5 +35,8 @@ func Describe(err error, document []byte) string {
 	if unicode.Is(unicode.Zs, r) {
 		name += " (a no-break or other special space)"
 	}
-	return strings.Replace(err.Error(), fmt.Sprintf("%#U", rest[0]), name, 1)
+	if before, after, named := strings.Cut(err.Error(), fmt.Sprintf("%#U", rest[0])); named {
+		return before + name + after
+	}
+	return err.Error() + ", but found " + name
 }

@@ -11,6 +11,7 @@ func TestDescribeNamesTheWholeCharacter(t *testing.T) {
 	for document, want := range map[string]string{
 		"a = 1\nb = 2\u00a0\n": "U+00A0 (a no-break",
 		"\u00a0a = 1":          "U+00A0 (a no-break",
+		"a\u00a0= 1":           "U+00A0 (a no-break",
 		"a =\u00a01":           "U+00A0 (a no-break",
 		"a = “b”":              "U+201C '“'",
 		`a = "ö\ü"`:            "U+00FC 'ü'",
