@@ -56,7 +56,7 @@ func printProxy(w io.Writer, s sites.ProxySettings) {
 		state = "on"
 	}
 	listens := cmp.Or(strings.Join(s.Listens, ", "),
-		"none on this node; add proxy=:3128 to the setting listen and restart it")
+		"none on this node; add proxy-tls=:3129 to the setting listen and restart it")
 	fmt.Fprintf(w, "proxy\t%s\nlisteners\t%s\nlog-days\t%d\n\n%s\n", state, listens,
 		s.LogDays, cmp.Or(strings.TrimSpace(s.Rules), "no rules: every account may go everywhere"))
 }
