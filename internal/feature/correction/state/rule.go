@@ -23,7 +23,7 @@ const (
 	Server = "*"
 	// Strangers is the sender of a rule that closes an account's address to other servers; see [Store.Closed].
 	Strangers = "*"
-	// StrangersLevel is the feature level from which every node heeds such a rule.
+	// StrangersLevel is the feature level from which an account can close its address to other servers.
 	StrangersLevel = 21
 )
 
