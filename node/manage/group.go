@@ -82,7 +82,7 @@ func (d *Directory) checkGroup(ctx context.Context, in *groupChange) error {
 }
 
 // leaveGroup takes a person out of the members, under all addresses that are that person's alone. It fails
-// if the person is a member only through an address that reaches others too.
+// if the person would stay a member through an address that reaches others too, unless the change names that as joining.
 func (d *Directory) leaveGroup(ctx context.Context, in *groupChange, address string) error {
 	stored, groupErr := d.Store.Group(ctx, in.Address)
 	person, err := d.Store.People.Reached(ctx, address)
@@ -109,23 +109,29 @@ func (d *Directory) leaveGroup(ctx context.Context, in *groupChange, address str
 			return err
 		case slices.Equal(reached, person) && !strings.HasPrefix(member, "*@"):
 			listed = true
-		case slices.Contains(reached, person[0]) && !slices.Contains(in.Leave, member):
+			continue
+		case slices.Contains(reached, person[0]):
 			through = append(through, member)
-			staying = append(staying, member)
-		default:
-			staying = append(staying, member)
 		}
+		staying = append(staying, member)
 	}
 
 	in.Members = staying
-	indirect := person[0] + " still gets the group's mail through " + strings.Join(through, ", ")
+	isUnnamed := func(member string) bool { return !slices.Contains(in.Join, member) }
 	switch {
-	case len(through) > 0 && !listed:
-		return control.Invalid("take "+address+" out of "+in.Address, "%s; change that instead", indirect)
-	case len(through) > 0:
-		in.Warnings = append(in.Warnings, indirect)
+	case len(through) > 0 && (!listed || slices.ContainsFunc(through, isUnnamed)):
+		return errStaysMember(address, in.Address, through, listed)
 	case !listed:
 		in.Warnings = append(in.Warnings, address+" was no member")
 	}
 	return nil
+}
+
+func errStaysMember(address, group string, through []string, listed bool) error {
+	others := strings.Join(through, ",")
+	advice := "change that first"
+	if listed {
+		advice += "; to take out only the person's own entry, add --join '" + others + "'"
+	}
+	return control.Invalid("take "+address+" out of "+group, "%s would still get the group's mail through %s; %s", address, others, advice)
 }
