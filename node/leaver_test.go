@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/smtp"
+	"slices"
 	"strings"
 	"testing"
 
 	"trivet/auth"
 	"trivet/internal/feature"
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/internal/testkit/await"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -198,6 +200,17 @@ func TestEveryListOfForwardsHasRulesAndScripts(t *testing.T) {
 	o.has(o.get("/admin/addresses?q=fay@home"), "fay@home.test", "!kim@home.test", "!No account forwards")
 }
 
+func TestApplicationsInboxIsNotListedAsSuspended(t *testing.T) {
+	l := newLifeCycle(t)
+	l.addViewed()
+	l.do("account.disable", `"address":"ann@","disabled":true`)
+
+	all := l.do("forward.list", `"name":"ann@"`).([]accountpart.Forwarding)
+	if !slices.ContainsFunc(all, func(f accountpart.Forwarding) bool { return f.Kind == "application-inbox" && !f.LocalOnly }) {
+		t.Errorf("got %+v, want an application that still gets the mail", all)
+	}
+}
+
 func TestAccountSetCreatesOnlyWhereProgramsRelyOnIt(t *testing.T) {
 	o := newOffice(t)
 	for _, fields := range []string{`"disabled":true`, `"quota_bytes":9999`, `"no_password":true`, `"admin":true`, `"remove_password":true,"disabled":true`} {
@@ -270,10 +283,7 @@ func TestRemovalPassesOnWhatColleaguesUse(t *testing.T) {
 	} {
 		t.Run(entrance, func(t *testing.T) {
 			o := newOffice(t, "eve@", "sam@")
-			team := fmt.Sprintf(`"address":"eve@","kind":%s,"name":"Team"`, eventKind)
-			writes, _ := json.Marshal(collection.Share{Grantee: "sam@example.org", Access: collection.Write})
-			o.must("calendar.add", team)
-			o.must("calendar.share", team+`,"share":`+string(writes))
+			o.shareTeamCalendar()
 
 			o.must("database.create", `"name":"shop","owner":"sam@"`)
 			o.must("database.grant", `"name":"shop","address":"eve@","privilege":"read"`)
@@ -284,9 +294,46 @@ func TestRemovalPassesOnWhatColleaguesUse(t *testing.T) {
 
 			remove(o)
 			o.wantRows("SELECT name || '=' || sql FROM saved_query ORDER BY name", "Sum=SELECT 1 Sum (2)=SELECT 2")
-			all, err := o.node.Store.Collections.List(t.Context(), o.id("sam@"))
-			o.check(err)
-			o.has(fmt.Sprint(all), "Team")
+			o.has(o.collectionsOf("sam@"), "Team")
+
+			o.has(o.answer("account.restore", `"name":"eve@"`), `"missing"`, `Team\", which sam@ now owns`, `sam@ now shares`)
+			o.has(o.collectionsOf("eve@"), "!Team")
 		})
 	}
+}
+
+// shareTeamCalendar lets Sam write to Eve's calendar Team.
+func (o office) shareTeamCalendar() {
+	o.Helper()
+	team := fmt.Sprintf(`"address":"eve@","kind":%s,"name":"Team"`, eventKind)
+	writes, _ := json.Marshal(collection.Share{Grantee: "sam@example.org", Access: collection.Write})
+	o.must("calendar.add", team)
+	o.must("calendar.share", team+`,"share":`+string(writes))
+}
+
+func (o office) collectionsOf(address string) string {
+	o.Helper()
+	all, err := o.node.Store.Collections.List(o.Context(), o.id(address))
+	o.check(err)
+	return fmt.Sprint(all)
+}
+
+func TestRefusedErasureNamesWhatHasPassedOn(t *testing.T) {
+	o := newOffice(t, "eve@", "sam@")
+	o.shareTeamCalendar()
+	o.must("database.create", `"name":"shop","owner":"eve@"`)
+	o.has(fmt.Sprint(o.command("account.erase", `"account":"eve@"`)), "it owns databases", "sam@ now owns")
+}
+
+func TestLeavingAGroupFailsIfThePersonWouldStay(t *testing.T) {
+	o := newOffice(t, "kim@", "bob@")
+	o.must("group.add", `"address":"staff@","owner":"admin@","members":["kim@","bob@"]`)
+	o.must("group.add", `"address":"all@","owner":"admin@","members":["kim@","staff@"]`)
+	const members = "SELECT m.address FROM mail_group_member m JOIN mail_group g ON g.id = group_id WHERE g.address LIKE 'all@%' ORDER BY 1"
+
+	o.has(fmt.Sprint(o.command("group.set", `"address":"all@","leave":["kim@"]`)), "through staff@", "--join")
+	o.wantRows(members, "kim@ staff@")
+
+	o.has(o.answer("group.set", `"address":"all@","leave":["kim@"],"join":["staff@"]`), "!warnings")
+	o.wantRows(members, "staff@")
 }

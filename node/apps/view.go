@@ -17,7 +17,8 @@ func listUsers(table string) feature.Lister {
 	query := "SELECT DISTINCT s.name, environment, s.id FROM site s JOIN " + table + " ON s.id = site_id WHERE account_id = ?"
 	scan := func(st *sqlite.Stmt) feature.Item {
 		of := app.Environment{Site: st.ColumnInt64(2), Name: st.ColumnText(1)}
-		return feature.Item{Name: st.ColumnText(0), Detail: of.Name, Value: of, Forwards: table == "app_inbox",
+		inbox := table == "app_inbox"
+		return feature.Item{Name: st.ColumnText(0), Detail: of.Name, Value: of, Forwards: inbox, Exempt: inbox,
 			Kind: strings.Replace(table, "app_", "application-", 1)}
 	}
 

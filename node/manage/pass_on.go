@@ -2,8 +2,10 @@ package manage
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"zombiezen.com/go/sqlite"
 
@@ -30,6 +32,20 @@ func (d *Directory) PassOn(ctx context.Context, address string) ([]string, error
 		return nil, fmt.Errorf("%s stays, because colleagues would lose what it shares: %w", address, err)
 	}
 	return append(collections, queries...), nil
+}
+
+// AfterPassing adds to the error of a removal what [Directory.PassOn] has done all the same.
+func AfterPassing(passed []string, err error) error {
+	if err == nil || len(passed) == 0 {
+		return err
+	}
+
+	failure := storage.Error{Kind: storage.KindOf(err), Err: err}
+	if typed, is := errors.AsType[*storage.Error](err); is {
+		failure = *typed
+	}
+	failure.Hint = strings.TrimPrefix(failure.Hint+"; colleagues keep what has passed to them: "+strings.Join(passed, "; "), "; ")
+	return &failure
 }
 
 // sharedQuery is a saved query that the users of its database see.

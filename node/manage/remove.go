@@ -57,7 +57,7 @@ func (d *Directory) removeAccount(ctx context.Context, in accountRemoval) (out c
 	}
 
 	settings, settingsErr := d.accountSettings(ctx, address)
-	settings.Aliases = aliases
+	settings.Aliases, settings.Passed = aliases, passed
 	lost, lostErr := d.losses(ctx, address)
 	endMeetings, err := d.PrepareRemoval(ctx, address)
 	if err = cmp.Or(settingsErr, lostErr, err); err == nil {
@@ -67,7 +67,7 @@ func (d *Directory) removeAccount(ctx context.Context, in accountRemoval) (out c
 		out, err = d.removing(remove)(ctx, in.Named)
 	}
 	if err != nil {
-		return out, err
+		return out, AfterPassing(passed, err)
 	}
 	addLosses(&out, lost)
 	if len(passed) > 0 {

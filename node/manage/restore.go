@@ -50,6 +50,7 @@ type keptSettings struct {
 	Alerts   bool              `json:"alerts,omitempty"`
 	DNS      map[string][]byte `json:"dns,omitempty"` // certificate files, by name
 	Aliases  []AliasFate       `json:"aliases,omitempty"`
+	Passed   []string          `json:"passed,omitempty"` // what colleagues keep after a restore
 }
 
 // keepSettings stores settings with the removal that has just happened, and reports in out whether that can be
@@ -111,18 +112,20 @@ func (d *Directory) restore(ctx context.Context, kind string, in AccountRestore)
 	if err != nil || found.Settings == nil {
 		return r, err
 	}
-	if err := d.restoreSettings(ctx, in.Name, r.Restored, found.Settings); err != nil {
+
+	var kept keptSettings
+	if err = json.Unmarshal(found.Settings, &kept); err == nil {
+		err = d.restoreSettings(ctx, in.Name, r.Restored, kept)
+	}
+	r.Missing = append(r.Missing, kept.Passed...)
+	if err != nil {
 		r.Missing = append(r.Missing, fmt.Sprint("its aliases, or its settings for IMAP, alerts or DNS: ", err))
 	}
 	return r, nil
 }
 
 // restoreSettings restores what was kept of former, which is now called name.
-func (d *Directory) restoreSettings(ctx context.Context, former, name string, text []byte) error {
-	var s keptSettings
-	if err := json.Unmarshal(text, &s); err != nil {
-		return err
-	}
+func (d *Directory) restoreSettings(ctx context.Context, former, name string, s keptSettings) error {
 	for _, alias := range s.Aliases {
 		if i := slices.Index(alias.Before, former); i >= 0 {
 			alias.Before[i] = name

@@ -8,6 +8,7 @@ import (
 
 	"trivet/backup"
 	"trivet/node/control"
+	"trivet/node/manage"
 	"trivet/storage"
 )
 
@@ -110,13 +111,15 @@ func (s *Service) removeBy(
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.directory.PassOn(ctx, address); err != nil {
+	passed, err := s.directory.PassOn(ctx, address)
+	if err != nil {
 		return nil, err
 	}
-	if endMeetings, err = s.directory.PrepareRemoval(ctx, address); err != nil {
-		return nil, err
+
+	if endMeetings, err = s.directory.PrepareRemoval(ctx, address); err == nil {
+		err = s.directory.RemoveWithAliases(ctx, address, aliases, erase)
 	}
-	return endMeetings, s.directory.RemoveWithAliases(ctx, address, aliases, erase)
+	return endMeetings, manage.AfterPassing(passed, err)
 }
 
 func (s *Service) erasures(ctx context.Context) (all []Status, err error) {
