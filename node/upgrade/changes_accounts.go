@@ -16,7 +16,7 @@ import (
 
 // accounts names the leavers whom 0.7.0 has left a way to the firm's mail or sites, and those whose rules change.
 func (t *trial) accounts(ctx context.Context) error {
-	return errors.Join(t.disabledForwarders(ctx), t.suspendedFilters(ctx), t.onlyAppPasswords(ctx), t.vacatedAudiences(ctx))
+	return errors.Join(t.disabledForwarders(ctx), t.suspendedFilters(ctx), t.onlyAppPasswords(ctx), t.directories(ctx), t.vacatedAudiences(ctx))
 }
 
 func (t *trial) disabledForwarders(ctx context.Context) error {
@@ -62,6 +62,17 @@ func (t *trial) onlyAppPasswords(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (t *trial) directories(ctx context.Context) error {
+	sources, err := t.store.Identities.Sources(ctx)
+	for _, s := range sources {
+		if s.Kind == "ldap" {
+			t.lines = append(t.lines, fmt.Sprintf("a person whom the LDAP directory of %s disables and enables again keeps "+
+				"sessions, devices and app passwords; after a theft, run 'trivet account lock'", s.Domain))
+		}
+	}
+	return err
 }
 
 func (t *trial) vacatedAudiences(ctx context.Context) error {

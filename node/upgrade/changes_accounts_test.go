@@ -23,9 +23,13 @@ func TestTrialNamesLeaversWithAWayToTheMail(t *testing.T) {
 	f.Must(err)
 	f.Must(f.AddAppPassword(ctx, "info@example.org", "phone", "", auth.NoPassword()))
 
+	f.Must(storagetest.ErrorOf(f.CreateDomain(ctx, "example.net")))
+	f.Must(f.Identities.SetSource(ctx, storage.IdentitySource{Domain: "example.net", Kind: "ldap", Settings: []byte("{}")}))
+
 	check := &trial{store: f.Store}
 	f.Must(check.accounts(ctx))
-	want := []string{"kim@example.org (kim@home.test) is disabled", `info@example.org has no password, but still the app passwords "phone"`}
+	want := []string{"kim@example.org (kim@home.test) is disabled", `info@example.org has no password, but still the app passwords "phone"`,
+		"a person whom the LDAP directory of example.net disables"}
 	if !slices.EqualFunc(check.lines, want, strings.HasPrefix) {
 		t.Errorf("got %q, want %q", check.lines, want)
 	}
