@@ -140,6 +140,9 @@ func openStored(t *testing.T, level int) {
 		findExcept(n)
 		findFollow(n)
 	}
+	if level >= 21 {
+		findLevel21(n)
+	}
 	n.Verify()
 }
 
@@ -270,6 +273,7 @@ func storeState(t *testing.T, file string) {
 	storeRepeats(n)
 	storeChallenge(n)
 	storeExcept(n)
+	storeLevel21(n)
 	storeBackups(n)
 	ann := n.RawIMAP("ann")
 	ann.Command("CREATE Work/2026")
