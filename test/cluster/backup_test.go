@@ -325,7 +325,7 @@ func TestBackupsThatCannotWork(t *testing.T) {
 		if c.where == "" {
 			continue
 		}
-		if out, err := n.Try("", "backup", "schedule", c.where); err == nil || !strings.Contains(err.Error(), c.want) {
+		if out, err := n.Try("", "backup", "schedule", c.where, "--plain"); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s with %q: %s, %v", c.where, c.key, out, err)
 		}
 	}

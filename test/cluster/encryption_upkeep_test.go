@@ -85,5 +85,5 @@ func TestPlainBackupsAreNamedUntilRemoved(t *testing.T) {
 			t.Errorf("%s is still plain", path)
 		}
 	}
-	restoredFrom(t, to+" --identity "+identity)
+	restoredFrom(t, to+" --plain --identity "+identity)
 }

@@ -31,10 +31,10 @@ func TestClientsGetTheServiceName(t *testing.T) {
 	const admin = "admin@" + domain
 	setup := "setup " + admin + " --password-stdin --hostname mx1." + domain + " --listen " + n.ListenFlag()
 	n.Refuses(setup+" --service-name 192.0.2.1", "not a full host name")
-	n.Run(setup+" --service-name Post."+domain, `"url":"https://`+serviceName,
-		`"CNAME","value":"`+serviceName, `"10 mx1.`, harness.Port(n.At("imaps"))+" "+serviceName)
+	n.Run(setup+" --service-name Post."+domain, `"url":"https://`+serviceName)
 	n.Start()
 	t.Cleanup(n.Stop)
+	n.Run("domain dns", `"CNAME","value":"`+serviceName, `"10 mx1.`, harness.Port(n.At("imaps"))+" "+serviceName)
 	n.Run("site add www --host www." + domain)
 	v := harness.NewSiteVisitor(n.Node)
 	uses := func(name string) {

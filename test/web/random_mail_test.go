@@ -141,7 +141,7 @@ func forward(b *tab, at aim) {
 	}
 }
 
-const folded = "a.folded:not(.draft)"
+const folded = "a.folded:not(.draft, .waiting)"
 
 func unfold(b *tab, at aim) {
 	before := b.count(folded)
