@@ -55,6 +55,9 @@ func (c *copying) run(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
+	if err := c.keepClosed(); err != nil {
+		return err
+	}
 	if err := c.appendFresh(ctx, fresh); err != nil {
 		return err
 	}

@@ -105,14 +105,18 @@ func collectionsNamed(name string, all []groupware.Collection) (named []groupwar
 // restoreMail imports either the missing messages into their folders, or a copy of all messages
 // below a parent folder.
 func (p *Part) restoreMail(ctx context.Context, e *excerpt, old, now storage.Account) (r migrate.Imported, err error) {
-	var live []storage.Mailbox
-	if err := p.ask(ctx, "backup.folders", folderRequest{now.ID}, &live); err != nil {
-		return r, err
-	}
-	source, err := readMail(ctx, e, old, live)
+	live, err := p.liveFolders(ctx, now)
 	if err != nil {
 		return r, err
 	}
+	source, err := readMail(ctx, e, old, live)
+	if err == nil {
+		err = p.limitAccess(ctx, e, source, old)
+	}
+	if err != nil {
+		return r, err
+	}
+
 	in := transfer.MailImport{To: transfer.Account{Address: now.Address}}
 	in.Into = p.Into
 	if p.Missing || p.Folder != "" && p.Into == "" {
@@ -120,10 +124,7 @@ func (p *Part) restoreMail(ctx context.Context, e *excerpt, old, now storage.Acc
 		in.Journal = e.folder.Path("state/import.journal")
 		err = source.keepMissing(ctx, live, p.liveHashes)
 	} else if p.Into == "" {
-		in.Into = "Restored " + e.point.Time.Local().Format("2006-01-02 15.04")
-		if e.replays() {
-			in.Into += e.point.Time.Format(".05")
-		}
+		in.Into = e.copyName()
 	}
 	if err == nil && p.Folder != "" {
 		err = source.keepFolder(p.Folder)
@@ -134,7 +135,24 @@ func (p *Part) restoreMail(ctx context.Context, e *excerpt, old, now storage.Acc
 	if err != nil {
 		return r, err
 	}
+
+	var notes []string
+	if in.Into == "" {
+		notes = source.keepRights(live, e.copyName())
+	} else {
+		source.followRenames()
+	}
 	r, err = in.Run(ctx, p.Dir, source, p.Progress)
+	r.Notes = append(r.Notes, notes...)
 	source.countPresent(&r)
 	return r, err
+}
+
+// copyName returns the name of the folder for copies of the state's mail.
+func (e *excerpt) copyName() string {
+	name := "Restored " + e.point.Time.Local().Format("2006-01-02 15.04")
+	if e.replays() {
+		name += e.point.Time.Format(".05")
+	}
+	return name
 }

@@ -21,9 +21,13 @@ type stateMail struct {
 	store   *storage.Store
 	name    string
 	folders []*folder
+	limits  map[string][]migrate.Access // by the name under which a folder is imported
 }
 
-var _ migrate.Source = (*stateMail)(nil)
+var _ interface {
+	migrate.Source
+	migrate.Limited
+} = (*stateMail)(nil)
 
 // folder is a mailbox of the backup.
 type folder struct {
@@ -35,16 +39,15 @@ type folder struct {
 }
 
 // readMail lists an account's mail in the backup. live holds the folders of the receiving account.
-func readMail(ctx context.Context, e *excerpt, a storage.Account, live []storage.Mailbox) (*stateMail, error) {
-	s := &stateMail{store: e.store, name: e.backup.ID + " " + a.Address}
+func readMail(ctx context.Context, e *excerpt, a storage.Account, live []liveFolder) (*stateMail, error) {
+	s := &stateMail{store: e.store, name: e.backup.ID + " " + a.Address, limits: map[string][]migrate.Access{}}
 	if e.replays() { // another state must not resume this import
 		s.name += " " + strconv.FormatUint(e.point.Index, 10)
 	}
 	boxes, err := e.store.Mailboxes(ctx, a.ID)
 	for _, b := range boxes {
 		f := &folder{Mailbox: b, today: b.Name, target: b.Name, present: map[string]int{}}
-		same := func(l storage.Mailbox) bool { return l.ID == b.ID && l.Created.Equal(b.Created) }
-		if now, ok := find(live, same); ok {
+		if now, ok := find(live, func(l liveFolder) bool { return l.is(b) }); ok {
 			f.today = now.Name
 		}
 		f.items, err = e.store.Items(ctx, b.ID, []storage.Range{{First: 1, Last: math.MaxUint32}}, 0, 0)

@@ -20,10 +20,6 @@ type (
 	hashReader func(ctx context.Context, mailbox int64, after uint32) (map[uint32][]byte, error)
 )
 
-func (s *Scheduler) listFolders(ctx context.Context, in folderRequest) ([]storage.Mailbox, error) {
-	return s.Store.Mailboxes(ctx, in.Account)
-}
-
 func (s *Scheduler) listHashes(ctx context.Context, in hashRequest) (map[uint32][]byte, error) {
 	return s.Store.MailIndex.Hashes(ctx, in.Mailbox, in.After)
 }
@@ -54,7 +50,7 @@ type copies map[string][]string
 // keepMissing drops the messages that the account still has, and directs the others to the current
 // names of their folders. Each of the account's copies stands for one in the backup, preferably in
 // the same folder. So a moved message is not missing, but one of two copies can be.
-func (s *stateMail) keepMissing(ctx context.Context, live []storage.Mailbox, read hashReader) error {
+func (s *stateMail) keepMissing(ctx context.Context, live []liveFolder, read hashReader) error {
 	unmatched := copies{}
 	for _, box := range live {
 		hashes, err := read.all(ctx, box.ID)
