@@ -27,12 +27,18 @@ type closedFile struct {
 	*htaccess.Closure
 	prefix string // the path under which the root is served
 	name   string // below the root
+	folder string // the part of the root that is closed
 }
 
-// closedIn returns the closure of a file, or nil if it has none or a rule takes over.
-func closedIn(all []*rules.Rule, lookup htaccess.Lookup, method, prefix, name string) *closedFile {
-	for closure := htaccess.Check(lookup, method, name); closure != nil; closure = closure.Within {
-		if c := (&closedFile{closure, prefix, name}); !slices.ContainsFunc(all, c.isNamedBy) {
+// closedIn returns the closure of a file, or nil if it has none or a rule takes over. root is the served folder in
+// the lookup, such as "/public", or empty for its top.
+func closedIn(all []*rules.Rule, lookup htaccess.Lookup, method, prefix, root, name string) *closedFile {
+	for closure := htaccess.Check(lookup, method, root+name); closure != nil; closure = closure.Within {
+		c := &closedFile{closure, prefix, name, "/"}
+		if folder, within := strings.CutPrefix(closure.Folder, root); within {
+			c.folder = folder
+		}
+		if !slices.ContainsFunc(all, c.isNamedBy) {
 			return c
 		}
 	}
@@ -47,7 +53,7 @@ func (c *closedFile) isNamedBy(rule *rules.Rule) bool {
 		return false
 	}
 
-	folder := c.prefix + c.Folder
+	folder := c.prefix + c.folder
 	switch dir, base := path.Split(file); {
 	case rule.Deny && fileTarget(file).guardedBy(rule):
 		return true
@@ -63,7 +69,7 @@ func (c *closedFile) rulePath() string {
 	if c.ByName {
 		return c.prefix + c.name
 	}
-	return c.prefix + c.Folder + "*"
+	return c.prefix + c.folder + "*"
 }
 
 const takeOverAdvice = "with allow, networks or deny, or with nothing else to make it public"
@@ -76,7 +82,7 @@ func (v *Visit) obeyHtaccess(r *http.Request, pool *proxy.Pool, name string) err
 		clean += "/"
 	}
 
-	c := closedIn(v.release.rules, lookup, r.Method, prefix, clean)
+	c := closedIn(v.release.rules, lookup, r.Method, prefix, "", clean)
 	if c == nil {
 		return nil
 	}
@@ -90,7 +96,8 @@ func (d *Deployment) CheckHtaccess(site *storage.Site, upload fs.FS) error {
 	if err != nil {
 		return err
 	}
-	all, lookup := slices.Concat(own.Rules, d.Config.Rules), htaccess.In(upload, d.root)
+	all, lookup := slices.Concat(own.Rules, d.Config.Rules), htaccess.In(upload)
+	root := strings.TrimSuffix("/"+d.root, "/")
 
 	causes, paths := map[string]bool{}, map[string]bool{}
 	for stored := range d.Stored {
@@ -98,7 +105,7 @@ func (d *Deployment) CheckHtaccess(site *storage.Site, upload fs.FS) error {
 		if !within || d.Public[norm.NFC.String("/"+name)] == nil {
 			continue
 		}
-		if c := closedIn(all, lookup, http.MethodGet, "", "/"+name); c != nil {
+		if c := closedIn(all, lookup, http.MethodGet, "", root, "/"+name); c != nil {
 			causes[c.Error()], paths[c.rulePath()] = true, true
 		}
 	}
@@ -114,6 +121,8 @@ func (d *Deployment) CheckHtaccess(site *storage.Site, upload fs.FS) error {
 type Closed struct {
 	ByRules    bool
 	ByHtaccess []string // the paths below its roots that no rule names
+	// Public means that a deployment shows files to everybody.
+	Public bool
 }
 
 // ClosedIn examines the current deployments of a site, and all files of its roots. It needs no running node.
@@ -131,6 +140,7 @@ func ClosedIn(ctx context.Context, store *storage.Store, site *storage.Site) (cl
 		}
 
 		all := slices.Concat(own.Rules, d.Config.Rules)
+		closed.Public = closed.Public || d.showsAny(all)
 		for _, rule := range all {
 			closed.ByRules = closed.ByRules || rule.Restricts()
 			if rule.Root != "" {
@@ -143,6 +153,16 @@ func ClosedIn(ctx context.Context, store *storage.Store, site *storage.Site) (cl
 	return closed, ctx.Err()
 }
 
+// showsAny reports whether the deployment has a file that none of the rules restricts.
+func (d *Deployment) showsAny(all []*rules.Rule) bool {
+	for name := range d.Public {
+		if !slices.ContainsFunc(all, func(r *rules.Rule) bool { return r.Restricts() && r.Matches(rules.Spellings(name)) }) {
+			return true
+		}
+	}
+	return false
+}
+
 // findClosed adds the closed paths below the root of a rule. It skips what cannot be read, which is not served.
 func findClosed(ctx context.Context, all []*rules.Rule, rule *rules.Rule, paths map[string]bool) {
 	lookup, prefix := new(htaccess.Cache).Below(rule.Root), strings.TrimSuffix(rule.Strip, "/")
@@ -152,7 +172,7 @@ func findClosed(ctx context.Context, all []*rules.Rule, rule *rules.Rule, paths 
 		if err != nil || entry.IsDir() || strings.Contains(name, "/.") || routerOf(all, prefix+name) != rule {
 			return ctx.Err()
 		}
-		if c := closedIn(all, lookup, http.MethodGet, prefix, name); c != nil {
+		if c := closedIn(all, lookup, http.MethodGet, prefix, "", name); c != nil {
 			paths[c.rulePath()] = true
 		}
 		return nil

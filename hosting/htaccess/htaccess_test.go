@@ -67,7 +67,7 @@ func TestOnlyRestrictionsClose(t *testing.T) {
 		{top: "Require method GET", open: "/a", closed: "POST:/a"},
 		{top: strings.Repeat("#\n", maxBytes), closed: "/a"},
 	} {
-		lookup := In(fstest.MapFS{Name: {Data: []byte(test.top)}, "sub/" + Name: {Data: []byte(test.sub)}}, "")
+		lookup := In(fstest.MapFS{Name: {Data: []byte(test.top)}, "sub/" + Name: {Data: []byte(test.sub)}})
 		for want, requests := range map[bool]string{false: test.open, true: test.closed} {
 			for request := range strings.FieldsSeq(requests) {
 				method, name, found := strings.Cut(request, ":")
@@ -85,7 +85,7 @@ func TestOnlyRestrictionsClose(t *testing.T) {
 func TestUploadIsReadWithinABudget(t *testing.T) {
 	files := fstest.MapFS{}
 	large := &fstest.MapFile{Data: []byte(strings.Repeat("#", maxBytes))}
-	lookup := In(files, "")
+	lookup := In(files)
 
 	for i := range maxUploadCost/maxBytes + 1 {
 		folder := strconv.Itoa(i) + "/"

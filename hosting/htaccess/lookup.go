@@ -88,8 +88,8 @@ func (c *Cache) keep(name string, entry cached) {
 	c.files[name] = entry
 }
 
-// In returns the lookup for the folder root of files that do not change. It is for one goroutine.
-func In(files fs.FS, root string) Lookup {
+// In returns the lookup for files that do not change. It is for one goroutine.
+func In(files fs.FS) Lookup {
 	known, cost := map[string]*File{}, 0
 	return func(folder string) (*File, bool) {
 		f, found := known[folder]
@@ -98,7 +98,7 @@ func In(files fs.FS, root string) Lookup {
 		case cost >= maxUploadCost:
 			f = unreadable(errTooMany)
 		default:
-			if f = readFrom(files, path.Join(".", root, folder, Name)); f != nil {
+			if f = readFrom(files, path.Join(".", folder, Name)); f != nil {
 				cost += f.cost
 			}
 			known[folder] = f

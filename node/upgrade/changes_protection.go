@@ -3,6 +3,7 @@ package upgrade
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"trivet/hosting"
@@ -26,19 +27,28 @@ func (t *trial) protection(ctx context.Context, original datadir.Dir) error {
 	if err != nil {
 		return err
 	}
+
+	var public []string
 	for _, site := range catalogue.Sites {
-		t.closedSite(ctx, site)
+		closed, err := hosting.ClosedIn(ctx, t.store, site)
+		if err != nil { // [trial.sites] names it
+			continue
+		}
+
+		t.closedSite(site, closed)
+		if closed.Public {
+			public = append(public, site.Name)
+		}
+	}
+
+	if public != nil {
+		t.lines = append(t.lines, fmt.Sprintf("the deployments of these sites ignored any .htaccess, and stay public: %.2000s; "+
+			"if a site's source has such a file, deploy it again after the upgrade", strings.Join(slices.Sorted(slices.Values(public)), ", ")))
 	}
 	return nil
 }
 
-// closedSite skips a site that cannot be read, which [trial.sites] names.
-func (t *trial) closedSite(ctx context.Context, site *storage.Site) {
-	closed, err := hosting.ClosedIn(ctx, t.store, site)
-	if err != nil {
-		return
-	}
-
+func (t *trial) closedSite(site *storage.Site, closed hosting.Closed) {
 	if closed.ByRules {
 		t.lines = append(t.lines, fmt.Sprintf("site %s has restrictions, which a deployment or new rules no longer lift; "+
 			"a script that opens it on purpose needs --keep-closed=false", site.Name))

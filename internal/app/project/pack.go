@@ -80,6 +80,9 @@ func (p *Project) addConfigured(files map[string]string, sources []string) error
 	if rules := p.first(path.Join(p.home, "site.toml"), "site.toml"); rules != "" {
 		files["site.toml"] = rules
 	}
+	if above := p.first(path.Join(p.home, htaccess.Name), htaccess.Name); above != "" && path.Dir(above) != p.assets {
+		files[htaccess.Name] = above
+	}
 	for _, rules := range []string{"_headers", "_redirects"} { // Trivet's layout has them at the top
 		if (p.assets == "public" || p.assets == "") && p.first(rules) != "" {
 			files[rules] = rules
