@@ -88,6 +88,7 @@ type heir struct {
 	storage.Account
 	known    bool // they read the collection already
 	readOnly bool // they are to gain no right to write
+	final    bool // the leaver is being removed
 }
 
 // passOn hands one collection over.
@@ -95,7 +96,7 @@ func (u *User) passOn(ctx context.Context, c Collection, to heir) error {
 	for range maxAttempts { // moving the personal objects out changes the collection too
 		c, err := u.need(ctx, c.ID, collection.Own)
 		if err == nil {
-			err = u.keepPersonal(ctx, c)
+			err = u.keepPersonal(ctx, c, to.final)
 		}
 		if err == nil {
 			properties := u.inherited(c)
@@ -148,13 +149,13 @@ func (u *User) inherited(c Collection) map[string]string {
 
 // keepPersonal moves the user's private objects and invitations out of a collection. A new owner could read the
 // former, and would seem to be the guest of the latter.
-func (u *User) keepPersonal(ctx context.Context, c Collection) error {
+func (u *User) keepPersonal(ctx context.Context, c Collection, final bool) error {
 	if c.Kind == collection.Cards || c.Subscribed {
 		return nil
 	}
 
 	t := &transaction{people: u.service.newPeople(ctx)}
-	rest := sync.OnceValues(func() (Collection, error) { return u.restOf(ctx, c) })
+	rest := sync.OnceValues(func() (Collection, error) { return u.restOf(ctx, c, final) })
 	for o, err := range u.store.Objects(ctx, c.ID, Query{Data: true}) {
 		if err != nil {
 			return err
@@ -180,8 +181,8 @@ func (t *transaction) isInvitation(c *calendar.Calendar, who string) bool {
 }
 
 // restOf returns the collection for the personal objects of another. Colleagues see there what they saw, but
-// cannot add to it.
-func (u *User) restOf(ctx context.Context, c Collection) (rest Collection, _ error) {
+// cannot add to it. With final, it goes with the account, and is not shared.
+func (u *User) restOf(ctx context.Context, c Collection, final bool) (rest Collection, _ error) {
 	all, listErr := u.store.List(ctx, u.Account.ID)
 	shares, err := u.store.Shares(ctx, c.ID)
 	if err := cmp.Or(listErr, err); err != nil {
@@ -190,6 +191,10 @@ func (u *User) restOf(ctx context.Context, c Collection) (rest Collection, _ err
 
 	slug, properties := fmt.Sprint(keptSlug, c.ID), u.inherited(c)
 	properties[collection.PropertyName] = cmp.Or(u.Account.Name, u.Account.Address)
+	if final {
+		properties[collection.PropertyName], shares = c.Name()+" (personal)", nil
+	}
+
 	if i := slices.IndexFunc(all, func(c Collection) bool { return c.Slug == slug && c.Access == collection.Own }); i >= 0 {
 		rest = all[i]
 	} else if rest, err = u.store.Create(ctx, collection.Creation{Owner: c.Owner, Kind: c.Kind, Slug: slug, Properties: properties}); err != nil {

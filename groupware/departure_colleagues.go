@@ -101,7 +101,7 @@ func (u *User) heirsOf(ctx context.Context, c Collection) (heirs []heir, _ error
 			_, isMember := slices.BinarySearch(members, a.Address)
 			uses := isMember || a.Address == s.Grantee || textutil.DomainOf(a.Address) == s.Grantee
 			if uses {
-				heirs = append(heirs, heir{Account: a, known: true, readOnly: s.Access < collection.Write || c.Subscribed})
+				heirs = append(heirs, heir{Account: a, known: true, final: true, readOnly: s.Access < collection.Write || c.Subscribed})
 			}
 			return uses
 		})
