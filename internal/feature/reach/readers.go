@@ -14,8 +14,9 @@ import (
 
 // Shares tells who reads an account's inbox, by that account's address.
 type Shares struct {
-	Colleagues map[string][]string // those that are not disabled
-	unattended []string            // sorted
+	Colleagues map[string][]string            // those that are not disabled
+	unattended []string                       // sorted
+	passedOn   map[string][]storage.Recipient // by the rules and scripts of those
 }
 
 // selectUnattended finds the accounts that nobody can log in to or is invited to, and that feed no program.
@@ -42,24 +43,42 @@ func ReadShares(ctx context.Context, s *storage.Store) (Shares, error) {
 		mailbox.Inbox, string(mailbox.RightRead), mailbox.Anyone)
 
 	unattended, unattendedErr := engine.List(ctx, engineOf(s), selectUnattended, engine.FirstText)
-	shares := Shares{map[string][]string{}, unattended}
+	shares := Shares{Colleagues: map[string][]string{}, unattended: unattended}
 	for _, row := range rows {
 		shares.Colleagues[row[0]] = append(shares.Colleagues[row[0]], row[1])
 	}
-	return shares, cmp.Or(err, unattendedErr)
+
+	if err = cmp.Or(err, unattendedErr); err == nil {
+		shares.passedOn, err = shares.resolveRedirects(ctx, s)
+	}
+	return shares, err
 }
 
-// Readers returns who can read the mail for a resolved address: accounts here, and addresses elsewhere.
-func (shares Shares) Readers(to storage.Recipient) []string {
-	accounts, readers := to.Destinations()
-	if !to.Local && to.Shared != "" {
-		readers = append(readers, to.Shared)
-	}
+// WithoutRedirects returns shares that count no rules and scripts, whose targets may be in any domain.
+func (shares Shares) WithoutRedirects() Shares {
+	shares.passedOn = nil
+	return shares
+}
 
-	for _, a := range accounts {
-		readers = append(readers, shares.Colleagues[a.Address]...)
-		if !shares.Unattended(a.Address) {
-			readers = append(readers, a.Address)
+// Readers returns who can read the mail for a resolved address: accounts here, and addresses elsewhere. For an
+// unattended account, the targets of its rules and script count.
+func (shares Shares) Readers(to storage.Recipient) (readers []string) {
+	seen := map[string]bool{}
+	for queue := []storage.Recipient{to}; len(queue) > 0; queue = queue[1:] {
+		accounts, remote := queue[0].Destinations()
+		readers = append(readers, remote...)
+		if !queue[0].Local && queue[0].Shared != "" {
+			readers = append(readers, queue[0].Shared)
+		}
+
+		for _, a := range accounts {
+			readers = append(readers, shares.Colleagues[a.Address]...)
+			if !shares.Unattended(a.Address) {
+				readers = append(readers, a.Address)
+			} else if !seen[a.Address] {
+				seen[a.Address] = true
+				queue = append(queue, shares.passedOn[a.Address]...)
+			}
 		}
 	}
 

@@ -57,6 +57,10 @@ func (p Reach) preview(ctx context.Context, q Question) (out route.Preview, err 
 		return out, err
 	}
 
+	if q.Within != "" {
+		shares = shares.WithoutRedirects()
+	}
+
 	out.Refusal = decided.Refusal
 	d := description{store: p.Store, question: q, decided: decided, shares: shares, out: &out}
 	err = d.addAll(ctx)
