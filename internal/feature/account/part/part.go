@@ -20,7 +20,7 @@ var (
 	RemoveEntry = control.Spec[EntryRequest, View]{Name: "account.entry.remove", Args: "ADDRESS ID",
 		Summary: "Remove a line of 'account show', such as a rule, a share or a membership"}
 	GrantAccess = control.Spec[AccessRequest, Granted]{Name: "account.access.add", Args: "ADDRESS COLLEAGUE read|edit|send",
-		Summary: "Let a colleague read all of an account's mail, also organise it, or also send as the account and use its calendar"}
+		Summary: "Let a colleague read all of an account's mail, also organise it, or also send as the account"}
 	RevokeAccess = control.Spec[Colleague, View]{Name: "account.access.remove", Args: "ADDRESS COLLEAGUE",
 		Summary: "End a colleague's access to an account's mail, and the right to send as it"}
 	AddSharedMailbox = control.Spec[SharedMailbox, View]{Name: "account.shared.add"}
