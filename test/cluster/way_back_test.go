@@ -38,7 +38,7 @@ var waysBack = map[string]wayBack{
 		back: func(d *disaster) {
 			d.at.Stop()
 			d.at.Must(os.RemoveAll(d.at.Data))
-			d.at.Has(string(d.at.Plain("restore", d.shelf, "--at", d.backup)), "--days 90 --weeks 4 --months 84 --continuous", "!DEST")
+			d.at.Has(string(d.at.Plain("restore", d.shelf, "--at", d.backup)), "trivet backup schedule "+d.shelf, "!DEST")
 			d.at.Start()
 		}},
 	"recover": {nodes: 3,
@@ -266,10 +266,7 @@ func testWayBack(t *testing.T, way wayBack, l laptop) {
 	if got := d.inbox("UIDVALIDITY"); got != validity {
 		t.Errorf("the inbox has %s, want %s", got, validity)
 	}
-	if got := d.inbox("UIDNEXT"); way.whole && got != "UIDNEXT 15" {
-		t.Errorf("the inbox has %s after 14 messages", got)
-	}
-	if changes := d.changesSince(token); !strings.Contains(changes, "valid-sync-token") {
+	if changes := d.changesSince(token); way.whole || !strings.Contains(changes, "valid-sync-token") {
 		d.at.Has(changes, fresh...)
 	}
 	if way.inPlace {

@@ -1,6 +1,7 @@
 package mail
 
 import (
+	"errors"
 	"testing"
 
 	"trivet/test/internal/harness"
@@ -13,10 +14,15 @@ func TestEqualMessagesAreAllStored(t *testing.T) {
 	n := harness.Office{Node: harness.NewNode(t, "ann")}
 	alarm := []byte("From: " + harness.Stranger + "\r\nDate: Sun, 10 Jan 2027 03:00:00 +0000\r\nSubject: alarm\r\n\r\nx\r\n")
 
-	for count := uint32(1); count <= 3; count++ {
-		n.Wait("another alarm", func() bool {
-			n.Must(n.Inbound(harness.Stranger, ann, alarm))
-			return n.MailboxSize("ann", "INBOX") >= count
-		})
+	for range 3 {
+		c, err := harness.DialSMTP(n.At("smtp"))
+		n.Must(err)
+		_, err = c.Post(harness.Stranger, alarm, [2]string{}, ann)
+		n.Must(errors.Join(err, c.Cmd(221, "QUIT")))
+		c.Close()
+	}
+
+	if got := n.MailboxSize("ann", "INBOX"); got != 3 {
+		t.Errorf("%d of three alarms are stored", got)
 	}
 }
