@@ -34,7 +34,7 @@ func TestClientsGetTheServiceName(t *testing.T) {
 	n.Run(setup+" --service-name Post."+domain, `"url":"https://`+serviceName)
 	n.Start()
 	t.Cleanup(n.Stop)
-	n.Run("domain dns", `"CNAME","value":"`+serviceName, `"10 mx1.`, harness.Port(n.At("imaps"))+" "+serviceName)
+	n.Run("domain dns "+domain, `"CNAME","value":"`+serviceName, `"10 mx1.`, harness.Port(n.At("imaps"))+" "+serviceName)
 	n.Run("site add www --host www." + domain)
 	v := harness.NewSiteVisitor(n.Node)
 	uses := func(name string) {

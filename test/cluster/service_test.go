@@ -90,8 +90,14 @@ func readOnly(t *testing.T) string {
 	if !harness.Possible(t, "read-only folder", func(t *testing.T) { harness.SmallDisk(t, "1m") }) {
 		return ""
 	}
-	dir := harness.SmallDisk(t, "1m")
-	if err := unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""); err != nil {
+
+	dir := t.TempDir() // not a disk in memory, which would be refused for that
+	if err := unix.Mount(dir, dir, "", unix.MS_BIND, ""); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { unix.Unmount(dir, unix.MNT_DETACH) })
+
+	if err := unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY, ""); err != nil {
 		t.Fatal(err)
 	}
 	return dir

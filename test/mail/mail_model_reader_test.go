@@ -45,6 +45,19 @@ func (r *mailReader) imap(command string) string {
 	return string(reply)
 }
 
+// useUID returns the UID of a message that it appends and expunges. The next ones follow it, while the first one
+// after a start does not follow UIDNEXT.
+func (r *mailReader) useUID(mailbox string) (uid int) {
+	_, appended, _ := strings.Cut(r.imap("APPEND "+mailbox+` (\Deleted) {4+}`+"\r\n\r\n\r\n"), "APPENDUID ")
+	if _, err := fmt.Sscanf(appended, "%d %d", new(int), &uid); err != nil {
+		r.t.Fatalf("%s: %v", appended, err)
+	}
+
+	r.imap("SELECT " + mailbox)
+	r.imap("EXPUNGE")
+	return uid
+}
+
 var (
 	threadIDResponse = regexp.MustCompile(`UID (\d+) THREADID \((\S+?)\)`)
 	searchResponse   = regexp.MustCompile(`(?m)^\* SEARCH([ \d]*)`)

@@ -67,7 +67,12 @@ type modelCopy struct {
 // key names a copy in the results of all three interfaces.
 func (c *modelCopy) key() string { return copyKey(c.mailbox, c.uid) }
 
-func copyKey(mailbox, uid any) string { return fmt.Sprintf("%v/%v", mailbox, uid) }
+func copyKey(mailbox, uid any) string {
+	if number, fromJSON := uid.(float64); fromJSON {
+		uid = int(number)
+	}
+	return fmt.Sprintf("%v/%v", mailbox, uid)
+}
 
 type modelPerson struct{ name, address string }
 
@@ -101,6 +106,9 @@ func newMailModel(t *testing.T, c *harness.Cluster, random *rand.Rand) *mailMode
 	m := &mailModel{t: t, cluster: c, random: random, lastUID: map[string]int{}}
 	for _, n := range c.Nodes {
 		m.readers = append(m.readers, newMailReader(t, n))
+	}
+	for _, mailbox := range modelMailboxes {
+		m.lastUID[mailbox] = m.readers[0].useUID(mailbox)
 	}
 	return m
 }
