@@ -48,7 +48,7 @@ const sendMessage = `
 		--mail-from me@example.net --mail-rcpt you@example.org -T message`
 
 const readMessage = `
-	curl -sS -u you@example.org:long-enough 'imap://127.0.0.1/INBOX;UID=1' | grep 'It works'`
+	curl -sS -u you@example.org:long-enough 'imap://127.0.0.1/INBOX;MAILINDEX=1' | grep 'It works'`
 
 func TestPackages(t *testing.T) {
 	out := filepath.Join(t.TempDir(), "out")

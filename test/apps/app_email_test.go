@@ -2,6 +2,7 @@ package apps
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -40,7 +41,7 @@ func TestAppForwardsAndRejects(t *testing.T) {
 	n.Wait("through with all", func() bool {
 		return len(far.Got()) > 0 && len(origin.Got()) > 0 && len(n.InboxOf(desk)) == 4
 	})
-	harness.AppSays(n, "site log club", "only X- headers", "no bounce for message 5", "for message 6")
+	harness.AppSays(n, "site log club", "only X- headers", "no bounce for message "+nthUID(n, 5), "for message "+nthUID(n, 6))
 	n.Arrives("bob@"+domain, "Return-Path: <SRS0", "X-Ticket: 7")
 	harness.DAVHas(t, fmt.Sprint(far.Got()), "X-Ticket: 7", "From: sender@elsewhere.example")
 	harness.DAVHas(t, fmt.Sprint(origin.Got()), "We are closed", "Status: 5.7.1", "Subject: reject this")
@@ -48,4 +49,13 @@ func TestAppForwardsAndRejects(t *testing.T) {
 		strings.Contains(all[0].Data, "Return-Path") {
 		t.Error(all)
 	}
+}
+
+// nthUID returns the UID of a message in the administrator's inbox, counted from 1 like the messages that it has got.
+func nthUID(n *harness.Node, nth int) string {
+	first, err := strconv.Atoi(harness.Office{Node: n}.FirstUID("admin@" + domain))
+	if err != nil {
+		n.T.Fatal(err)
+	}
+	return strconv.Itoa(first + nth - 1)
 }

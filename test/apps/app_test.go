@@ -198,7 +198,7 @@ func TestAppInbox(t *testing.T) {
 			console.log(await (await env.FILES.fetch('/a.txt')).text(), seen.join())
 		} }`})
 	appLogs(n, "club", "seen: bad,bad,bad,good")
-	appLogs(n, "club", "gave up on message 2")
+	appLogs(n, "club", "gave up on message "+nthUID(n, 2))
 }
 
 func TestAppDev(t *testing.T) {
