@@ -21,26 +21,63 @@ func (e *Engine) OpenRef(ctx context.Context, ref BodyRef) (*Body, error) {
 		return e.OpenBody(ctx, ref.MessageID)
 	}
 
-	data, err := e.chunk(ctx, ref.MessageID, nil)
+	found, err := e.locate(ctx, 1, func(int) BodyRef { return ref })
+	if err != nil {
+		return nil, err
+	}
+
+	data, err := e.chunk(ctx, found[0].chunk, nil)
 	if err != nil { // OpenBody distinguishes deleted, moved and damaged bodies
 		return e.OpenBody(ctx, ref.MessageID)
 	}
-	return e.bodyOf(ref, data), nil
+	return e.bodyOf(found[0], data), nil
 }
 
-// oneChunk reports whether the body was inline in its command. Its only chunk then has the
-// message's ID.
 func (r BodyRef) oneChunk() bool { return r.Size > 0 && r.Size <= ChunkSize }
 
+// located is a body with the ID of its only chunk, or -1 if it has several or is gone.
+type located struct {
+	BodyRef
+	chunk int64
+}
+
+// locateAhead bounds the plain bytes of the bodies that one call of locate looks up.
+const locateAhead = 4 * ReadAhead
+
+// locate finds the chunks of at least one of n bodies. Once IDs have skipped, the chunk that has a message's ID is
+// another message's.
+func (e *Engine) locate(ctx context.Context, n int, ref func(i int) BodyRef) (found []located, _ error) {
+	err := e.Read(ctx, func(c *Conn) (err error) {
+		found = found[:0]
+		for size := int64(0); len(found) < n && size < locateAhead && err == nil; {
+			next := located{ref(len(found)), -1}
+			if next.oneChunk() {
+				_, err = c.Row("SELECT chunks FROM message WHERE id = ?", func(st *sqlite.Stmt) {
+					if chunks := decodeChunks(next.MessageID, ColumnBytes(st, 0)); len(chunks) == 1 {
+						next.chunk = chunks[0]
+					}
+				}, next.MessageID)
+			}
+			found, size = append(found, next), size+next.Size
+		}
+		return err
+	})
+	return found, ReadError("read messages", err)
+}
+
 // bodyOf returns a body of one chunk, whose compressed bytes have been read already.
-func (e *Engine) bodyOf(ref BodyRef, data []byte) *Body {
-	return &Body{engine: e, id: ref.MessageID, size: ref.Size, chunks: []int64{ref.MessageID}, loaded: -1,
-		prefetched: data}
+func (e *Engine) bodyOf(l located, data []byte) *Body {
+	return &Body{engine: e, id: l.MessageID, size: l.Size, chunks: []int64{l.chunk}, loaded: -1, prefetched: data}
 }
 
 // OpenRefs opens at least one of n bodies, in order, as many as fit into [ReadAhead]. A nil result
 // means that the caller must open that body separately.
 func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) ([]*Body, error) {
+	found, err := e.locate(ctx, n, ref)
+	if err != nil {
+		return nil, err
+	}
+
 	e.machine.swap.RLock()
 	defer e.machine.swap.RUnlock()
 
@@ -48,20 +85,19 @@ func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) (
 		return nil, err
 	}
 
-	bodies := make([]*Body, 0, n)
+	bodies := make([]*Body, 0, len(found))
 	a := newArena()
 	defer a.release()
 
-	for len(bodies) < n && !a.full() {
-		next := ref(len(bodies))
-		f, ok := e.machine.files.packs.find(next.MessageID)
-		if !ok || !next.oneChunk() {
+	for len(bodies) < len(found) && !a.full() {
+		f, ok := e.machine.files.packs.find(found[len(bodies)].chunk)
+		if !ok {
 			bodies = append(bodies, nil)
 			continue
 		}
 
 		err := f.pool.snapshot(ctx, func(c *Conn) (err error) {
-			bodies, err = e.openFrom(c, f, a, bodies, n, ref)
+			bodies, err = e.openFrom(c, f, a, bodies, found)
 			return err
 		})
 		if err != nil {
@@ -72,12 +108,10 @@ func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) (
 }
 
 // openFrom opens consecutive bodies that are in the same pack.
-func (e *Engine) openFrom(
-	c *Conn, f packFile, a *arena, bodies []*Body, n int, ref func(int) BodyRef,
-) ([]*Body, error) {
-	for len(bodies) < n && !a.full() {
-		next := ref(len(bodies))
-		if g, ok := e.machine.files.packs.find(next.MessageID); !next.oneChunk() || !ok || g.id != f.id {
+func (e *Engine) openFrom(c *Conn, f packFile, a *arena, bodies []*Body, found []located) ([]*Body, error) {
+	for len(bodies) < len(found) && !a.full() {
+		next := found[len(bodies)]
+		if g, ok := e.machine.files.packs.find(next.chunk); !ok || g.id != f.id {
 			break
 		}
 
@@ -85,7 +119,7 @@ func (e *Engine) openFrom(
 		_, err := c.Row("SELECT data FROM chunk WHERE id = ?", func(st *sqlite.Stmt) {
 			body = e.bodyOf(next, a.take(st))
 			body.arena = a
-		}, next.MessageID)
+		}, next.chunk)
 		if err != nil {
 			return bodies, err
 		}

@@ -23,7 +23,7 @@ func TestHeaderIsReadWithoutTheRest(t *testing.T) {
 		}
 
 		chunk[len(chunk)-1]++
-		got, err := e.bodyOf(BodyRef{Size: ChunkSize}, chunk).Header(int64(len(header)))
+		got, err := e.bodyOf(located{BodyRef: BodyRef{Size: ChunkSize}}, chunk).Header(int64(len(header)))
 		if err != nil || !bytes.Equal(got, header) {
 			t.Errorf("%d fields: %.40q, %v, want the header", fields, got, err)
 		}

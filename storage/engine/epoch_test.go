@@ -1,9 +1,11 @@
 package engine_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
 )
@@ -29,4 +31,36 @@ func TestIDsTellTheirCommandAcrossEpochs(t *testing.T) {
 		}
 		return nil
 	}))
+}
+
+// After a skip, a later command's chunk has the ID of an earlier message.
+func TestBodiesAreNotMistakenAfterASkip(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	ann := f.AddAccount("ann@example.org")
+	f.Exec("INSERT INTO setting VALUES ('cluster.id-gap', CAST(? AS BLOB))", engine.IDsPerCommand)
+	f.Reload()
+
+	var texts []string
+	for i := range 3 {
+		texts = append(texts, string(storagetest.RawMessage(i, 200)))
+		f.MustDeliver([]byte(texts[i]), ann)
+	}
+	items, err := f.Items(t.Context(), f.Inbox(ann).ID, []storage.Range{{First: 1, Last: 1<<32 - 1}}, 0, 0)
+	f.Must(err)
+	together, err := f.OpenItems(t.Context(), items)
+	f.Must(err)
+
+	for i, want := range texts {
+		alone, err := f.OpenItem(t.Context(), &items[i])
+		f.Must(err)
+
+		for _, body := range []*engine.Body{alone, together[i]} {
+			var got strings.Builder
+			f.Must(body.WriteRange(&got, 0, body.Size()))
+			body.Close()
+			if !strings.HasSuffix(got.String(), want) {
+				t.Errorf("message %d is %q, want %q", i, got.String(), want)
+			}
+		}
+	}
 }

@@ -40,8 +40,8 @@ func TestCostOfMail(t *testing.T) {
 		first uint64 // seed
 		bound cost
 	}{
-		{"delivery of text", 0, cost{bytes: 100_000, statements: 29, entries: 1, written: 100_000}},
-		{"delivery of HTML", 1, cost{bytes: 110_000, statements: 29, entries: 1, written: 100_000}},
+		{"delivery of text", 0, cost{bytes: 100_000, statements: 30, entries: 1, written: 100_000}},
+		{"delivery of HTML", 1, cost{bytes: 110_000, statements: 30, entries: 1, written: 100_000}},
 	} {
 		t.Run(kind.name, func(t *testing.T) {
 			l, err := newLoad()
@@ -68,7 +68,7 @@ func TestCostOfMail(t *testing.T) {
 	c.do(t, "SELECT INBOX")
 	t.Run("FETCH of a message", func(t *testing.T) {
 		number := 0
-		n.checkCost(t, cost{bytes: 11_000, statements: 3, written: 7_000}, func() {
+		n.checkCost(t, cost{bytes: 11_000, statements: 4, written: 7_000}, func() {
 			number++ // one that is in no cache
 			c.do(t, fmt.Sprintf("FETCH %d (UID FLAGS ENVELOPE BODYSTRUCTURE BODY.PEEK[])", number))
 		})
@@ -80,7 +80,7 @@ func TestCostOfMail(t *testing.T) {
 	})
 	t.Run("STORE on all", func(t *testing.T) {
 		round := 0
-		n.checkCost(t, cost{bytes: 7_500, statements: 9, entries: 1, written: 21_000}, func() {
+		n.checkCost(t, cost{bytes: 7_500, statements: 9, entries: 1, written: 27_000}, func() {
 			c.do(t, fmt.Sprintf(`STORE 1:* %cFLAGS.SILENT (\Flagged)`, "+-"[round%2]))
 			round++
 		})
@@ -89,7 +89,7 @@ func TestCostOfMail(t *testing.T) {
 	t.Run("delivery of a script", func(t *testing.T) {
 		smtp := greet(t, n.smtp)
 		defer smtp.Close()
-		n.awaitCost(t, cost{bytes: 60_000, statements: 26, entries: 1, written: 100_000}, func() {
+		n.awaitCost(t, cost{bytes: 60_000, statements: 27, entries: 1, written: 100_000}, func() {
 			smtp.mail(t, n.user, []byte("From: "+sender(0)+"\r\nSubject: Alarm\r\n\r\nOpen\r\n"))
 		})
 	})
