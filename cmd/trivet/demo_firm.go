@@ -47,6 +47,7 @@ type firm struct {
 	owner     storage.Account
 	now       time.Time
 	mailboxes map[string]int64        // the owner's, by name
+	junk      storage.Mailbox         // once it has the spam
 	cities    map[mail.Address]string // of the customers
 	messages  []firmMessage
 }
@@ -80,11 +81,21 @@ func makeFirm(ctx context.Context, n *node.Node, address string) (int, error) {
 		return 0, err
 	}
 
-	// The welcome is both the first message and the newest.
+	count := len(f.messages) + 1
+	if smtp := loopbackFor(n.Listeners[config.ListenSMTP]); smtp != "" {
+		if err := deliverSpam(ctx, smtp, address); err != nil {
+			return 0, err
+		}
+		count++
+	}
+	if f.junk, err = f.store.Mailbox(ctx, f.owner.ID, "Junk"); err != nil {
+		return 0, err
+	}
+
+	// The welcome is both the inbox's first message and the newest.
 	if err := f.append(ctx, f.welcome(loopbackFor(n.Listeners[config.ListenHTTP]))); err != nil {
 		return 0, err
 	}
-	count := len(f.messages) + 1
 
 	var all errgroup.Group
 	all.Go(func() error { return f.storeMail(ctx) })
@@ -92,10 +103,6 @@ func makeFirm(ctx context.Context, n *node.Node, address string) (int, error) {
 	all.Go(func() error {
 		return f.store.SetPreference(ctx, f.owner.ID, service.LabelsPreference, quotesLabel+" "+suppliersLabel)
 	})
-	if smtp := loopbackFor(n.Listeners[config.ListenSMTP]); smtp != "" {
-		all.Go(func() error { return deliverSpam(ctx, smtp, address) })
-		count++
-	}
 	return count, all.Wait()
 }
 

@@ -27,7 +27,7 @@ func (f *firm) tour() []tourStop {
 			"/sql/" + firmDatabase + "/dashboard"},
 		{"Ask your mail a question", "Your mailbox is also a table. Who writes most?", "/sql/mail?sql=" + url.QueryEscape(tourQuery)},
 		{"See why a message is spam", "The filter gives each of its reasons, with the points.",
-			fmt.Sprintf("/mail/b/%d/1", f.mailboxes["Junk"])},
+			fmt.Sprintf("/mail/b/%d/%d", f.junk.ID, f.junk.UIDNext-1)},
 		{"Look at the cluster", "This demo is one node. With three, any one may die.", "/admin/cluster"},
 		{"Send some mail yourself", "Commands for SPF, a forgery and a challenge.", "/docs/demo"},
 	}
