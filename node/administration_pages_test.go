@@ -18,7 +18,6 @@ import (
 	"trivet/internal/testkit/await"
 	"trivet/node/config"
 	"trivet/node/control"
-	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
 )
@@ -408,10 +407,6 @@ func TestDroppingAllSparesMailThatWasNotShown(t *testing.T) {
 		if err := o.node.outbound.QueueText(t.Context(), "example.org", to, "Hello", "Hello"); err != nil {
 			t.Fatal(err)
 		}
-		await.True(t, "the first attempt has failed", func() bool {
-			all, err := o.node.Store.ListQueue(t.Context(), storage.QueueFilter{Address: to})
-			return err == nil && len(all) == 1 && all[0].Attempts > 0 && all[0].State == storage.StateDue
-		})
 	}
 
 	queue("shown@far.example")

@@ -128,6 +128,7 @@ func TestRestoreCoversAnImportOfALongRun(t *testing.T) {
 
 	m.deliver()
 	m.pretendImport(100_000)
+	m.Clock.Advance(time.Minute)
 	m.goBack(0, 0)
 	m.deliver()
 }
