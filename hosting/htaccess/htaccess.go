@@ -18,7 +18,7 @@ const Name = ".htaccess"
 type Closure struct {
 	Folder string // ends with a slash
 	ByName bool   // a Files section closes only some names
-	// Within is what closes the file even without this Files section, or nil.
+	// Within closes the file even without this Files section. It may be nil.
 	Within *Closure
 
 	fault error

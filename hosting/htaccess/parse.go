@@ -96,7 +96,7 @@ type parser struct {
 	hasRequire bool
 }
 
-// scope is what the open sections say about a line.
+// scope holds the conditions that the open sections put on a line.
 type scope struct {
 	section     *section // nil for the whole folder
 	limit       limit

@@ -11,7 +11,7 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// syncStates is what clients keep, to ask for changes later.
+// syncStates holds the states with which clients later ask for changes.
 type syncStates struct{ jmap, dav, imap string }
 
 func (d *disaster) askJMAP(call string) string {

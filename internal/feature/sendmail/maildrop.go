@@ -29,7 +29,7 @@ const (
 const (
 	maxWaiting      = 1000
 	maxWaitingBytes = 100 << 20
-	// leastFree is what the maildrop leaves of its disk, which may be the node's.
+	// leastFree keeps room on the maildrop's disk, which may be the node's.
 	leastFree = 256 << 20
 )
 
