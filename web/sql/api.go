@@ -25,7 +25,7 @@ type request struct {
 	Args        json.RawMessage     `json:"args"`    // parameters of SQL: an array, or an object keyed by name
 	Statements  []statement         `json:"statements"`
 	Consistency storage.Consistency `json:"consistency"`
-	Transaction bool                `json:"transaction"` // all statements or none
+	Transaction *bool               `json:"transaction"` // all statements or none; nil: unless one is BEGIN
 }
 
 type statement struct {
@@ -45,8 +45,7 @@ type result struct {
 }
 
 // api answers POST /api/v1/sql. A single statement is streamed if the client accepts CSV or NDJSON.
-// Otherwise the statements run one by one, or as one transaction if the request asks for that or turns
-// foreign keys off.
+// Several are one transaction, unless the request has its own BEGIN or declines.
 func (s *Server) api(w http.ResponseWriter, r *http.Request, user caller) error {
 	var in request
 	if err := read(r, &in); err != nil {
@@ -89,8 +88,12 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user caller) error 
 		return streamCSV(r.Context(), w, session, statements[0], csvfile.Plain)
 	case len(statements) == 1 && strings.Contains(accept, "ndjson"):
 		return stream(r.Context(), w, session, statements[0], "application/x-ndjson", &ndjsonSink{out: json.NewEncoder(w)})
-	case database.PrepareRebuild(statements), in.Transaction:
-		return transaction(r.Context(), w, session, statements, &memory)
+	case in.isTransaction(statements):
+		results, err := runAll(r.Context(), session, statements, &memory)
+		if err == nil {
+			writeJSON(w, http.StatusOK, map[string]any{"results": results})
+		}
+		return err
 	}
 
 	results, errs := runEach(r.Context(), session, statements, &memory)
@@ -234,25 +237,6 @@ func jsonValue(v storage.SQLValue) any {
 		return strings.ToValidUTF8(v, "\ufffd")
 	}
 	return v
-}
-
-// transaction runs statements as one transaction, and sends their results.
-func transaction(ctx context.Context, w http.ResponseWriter, session storage.SQLSession, statements []storage.SQLStatement, memory *answerMemory) error {
-	done, err := session.Transaction(ctx, statements)
-	if err != nil {
-		return err
-	}
-	if err := memory.keepCommitted(done.Rows); err != nil {
-		return err
-	}
-
-	results := make([]result, len(done.Outcomes))
-	for i, out := range done.Outcomes {
-		results[i] = resultOf(out, &done.Rows[i])
-	}
-
-	writeJSON(w, http.StatusOK, map[string]any{"results": results})
-	return nil
 }
 
 // withArgs returns a statement with the parameters decoded from raw.

@@ -117,7 +117,7 @@ func TestAPI(t *testing.T) {
 		{"ndjson", "/api/v1/sql", `{"sql": "SELECT id, n FROM t"}`, "application/x-ndjson", 200, `{"id":1,"n":"x"}`},
 		{"transaction", "/api/v1/sql", `{"transaction": true, "statements": [{"sql": "INSERT INTO t (n) VALUES ('y')"}, {"sql": "INSERT INTO t (id) VALUES (1)"}]}`, "", 409, "23505"},
 		{"nothing of it", "/api/v1/sql", `{"sql": "SELECT count(*) FROM t"}`, "", 200, `[[1]]`},
-		{"one after the other", "/api/v1/sql", `{"statements": [{"sql": "INSERT INTO t (n) VALUES ('y')"}, {"sql": "INSERT INTO t (id) VALUES (1)"}]}`, "", 200, "23505"},
+		{"one after the other", "/api/v1/sql", `{"transaction": false, "statements": [{"sql": "INSERT INTO t (n) VALUES ('y')"}, {"sql": "INSERT INTO t (id) VALUES (1)"}]}`, "", 200, "23505"},
 		{"two in one", "/api/v1/sql", `{"sql": "SELECT 1; SELECT 2"}`, "", 400, "42601"},
 		{"a write and another", "/api/v1/sql", `{"sql": "DELETE FROM t; SELECT 2"}`, "", 400, "42601"},
 		{"the same, streamed", "/api/v1/sql", `{"sql": "DELETE FROM t; SELECT 2"}`, "text/csv", 400, "42601"},
