@@ -39,6 +39,14 @@ func Unsupported(feature, hint string) *Error {
 	return &Error{State: "0A000", Message: feature + " is not supported", Hint: hint}
 }
 
+// CollationHint says how to sort names without a collation.
+const CollationHint = `text sorts by code points, as in "C"; to sort as a dictionary does, write ORDER BY lower(unaccent(name))`
+
+// UnknownCollation returns the error for a collation in a query.
+func UnknownCollation(name string) *Error {
+	return &Error{State: "42704", Message: fmt.Sprintf("collation %q does not exist", name), Hint: CollationHint}
+}
+
 // abort is the panic value of [Abort].
 type abort struct{ err error }
 

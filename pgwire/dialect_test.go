@@ -1,8 +1,10 @@
 package pgwire
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -324,4 +326,17 @@ func TestDefinitionsRefuseDatesInAnotherOrder(t *testing.T) {
 		{"CREATE TABLE t (days date[] DEFAULT '{01/02/2020}')", "0A000"},
 		{"CREATE TABLE t (day date DEFAULT '2020-02-01', version text DEFAULT '1.0.0')", ""},
 	})
+}
+
+func TestRefusedCollationLeadsToAnotherOrder(t *testing.T) {
+	c := newFixtureIn(t, "postgresql").open("")
+	for _, sql := range []string{`SELECT 'a' COLLATE "und-x-icu"`, `CREATE TABLE t (name text COLLATE "de_DE")`, `SELECT 'a' COLLATE NOCASE`} {
+		_, err := c.Exec(t.Context(), sql)
+		if e, ok := errors.AsType[*pgconn.PgError](err); !ok || !strings.Contains(e.Hint, "ORDER BY lower(unaccent(name))") {
+			t.Errorf("%s: got %#v, want a hint with unaccent", sql, err)
+		}
+	}
+
+	play(t, []step{{c.PgConn(), "SELECT name FROM unnest('{Zoe,de Vries,Émile}'::text[]) name ORDER BY lower(unaccent(name))",
+		"[[de Vries] [Émile] [Zoe]]"}})
 }

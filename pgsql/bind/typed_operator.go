@@ -40,8 +40,7 @@ func (b exactTyping) unary(n *syntax.Unary) value {
 		}
 	case "COLLATE":
 		if b.Text(syntax.Span{From: n.X.Extent().To, To: n.To}) != "" {
-			b.check(n, pgsql.Errorf("42704", `collation %s does not exist; text sorts as in "C"`,
-				b.tree.Tokens[n.To-1].Text))
+			b.check(n, pgsql.UnknownCollation(b.tree.Tokens[n.To-1].Value()))
 		}
 		x = b.coerce(x, text)
 		return value{Type: x.Type, name: x.name, numericAffinity: x.numericAffinity}

@@ -95,7 +95,7 @@ func (s statement) refuse(i int) *pgsql.Error {
 			beforeTables.Has(before.Text) && strings.HasPrefix(strings.ToLower(name), "pragma_"):
 			return pgsql.Errorf("42P01", "relation %.70q does not exist", name)
 		case before.Is("COLLATE") && collations.Has(name):
-			return pgsql.Errorf("42704", "collation %q does not exist", strings.ToLower(name))
+			return pgsql.UnknownCollation(strings.ToLower(name))
 		}
 	}
 	switch {

@@ -9,54 +9,6 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// ownRoles are the roles that stand for the owner of all objects.
-var ownRoles = []string{"current_user", "current_role", "session_user", "pg_database_owner", "trivet"}
-
-func (m *migration) setOwner(role string) {
-	if !slices.Contains(ownRoles, role) && role != m.Env().Constants["current_user"] {
-		m.Notice("01000", "the owner was not changed: all objects belong to the owner of the database")
-	}
-}
-
-// readPrivileges reads GRANT or REVOKE. Like PostgreSQL, it warns if nothing is granted or revoked.
-func readPrivileges(r *reader, verb string) statement {
-	const why = ": privileges are for whole databases; use 'trivet database grant'"
-	for r.Peek(-1).Is(".") || !r.AcceptAny("TO", "FROM") {
-		r.skipTerm()
-	}
-	readGrantees(r)
-
-	everybody := r.Tokens[len(r.Tokens)-1].Is("PUBLIC") && r.Tokens[len(r.Tokens)-2].Is("FROM")
-	return func(m *migration) {
-		if verb == "GRANT" {
-			m.Notice("01007", "no privileges were granted"+why)
-		} else if !everybody {
-			m.Notice("01006", "no privileges could be revoked"+why)
-		}
-	}
-}
-
-// readGrantees reads the roles and options that end GRANT or REVOKE.
-func readGrantees(r *reader) {
-	for more := true; more; more = r.Accept(",") {
-		r.Accept("GROUP")
-		for last := r.Next(); last.Kind != syntax.Quoted && !r.Done() && !r.Sees(",") && r.Peek(0).Pos == last.End(); { // an account's address has several tokens
-			last = r.Next()
-		}
-	}
-
-	for more := r.Accept("WITH"); more; more = r.Accept(",") {
-		r.identifier()
-		if !r.AcceptAny("OPTION", "TRUE", "FALSE") {
-			r.Unexpected()
-		}
-	}
-	if r.Accept("GRANTED", "BY") {
-		r.identifier()
-	}
-	r.cascade()
-}
-
 var maintenanceWords = strings.Fields("FULL FREEZE VERBOSE ANALYZE ANALYSE CONCURRENTLY")
 
 // readMaintenance reads VACUUM, ANALYZE, REINDEX or CLUSTER. Free space is reused at once and

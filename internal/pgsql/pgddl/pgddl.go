@@ -38,6 +38,8 @@ type Session interface {
 	SearchPath() string
 	// Vacuum runs SQLite's VACUUM, outside a transaction.
 	Vacuum() error
+	// HasRight reports whether an address is that of an account which may use the database.
+	HasRight(address string) (bool, error)
 }
 
 // statement is a statement that has been read. It fails through [pgsql.Abort].
@@ -94,7 +96,7 @@ func readStatement(r *reader) statement {
 	case "REFRESH":
 		return readRefresh(r)
 	case "GRANT", "REVOKE":
-		return readPrivileges(r, verb)
+		return readPrivileges(r)
 	case "VACUUM", "ANALYZE", "ANALYSE", "REINDEX", "CLUSTER":
 		return readMaintenance(r, verb)
 	}
@@ -195,7 +197,7 @@ func readCreate(r *reader) statement {
 
 func readAlter(r *reader) statement {
 	if r.Accept("DEFAULT", "PRIVILEGES") {
-		return readPrivileges(r, "GRANT")
+		return readPrivileges(r)
 	}
 	kind := objectKind(r, "ALTER")
 	optional := r.Accept("IF", "EXISTS")

@@ -211,7 +211,7 @@ func (r *reader) collation() string {
 	r.Accept("pg_catalog", ".")
 	name := r.identifier()
 	if !slices.Contains(bytewise, name) {
-		refuse("the collation "+syntax.QuoteName(name), `omit it: text sorts by code points, as "C"`)
+		refuse("the collation "+syntax.QuoteName(name), pgsql.CollationHint)
 	}
 	return strings.TrimPrefix(name, "default")
 }
