@@ -148,7 +148,7 @@ func (c *copyCommand) selection() string {
 
 func (s *session) copyOut(ctx context.Context, c *copyCommand) (int64, error) {
 	out := &copySink{session: s, c: c}
-	if err := s.executorFor(ctx).runDumped(s.newStatement(c.selection()), out); err != nil {
+	if err := s.executorFor(ctx).runDumped(s.newStatement(c.selection()), nil, out); err != nil {
 		return 0, err
 	}
 

@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,17 +44,43 @@ func (s *session) objectName(t syntax.Token) string {
 	return t.Value()
 }
 
-// declare runs DECLARE name [BINARY] [INSENSITIVE] [[NO] SCROLL] CURSOR [WITH[OUT] HOLD] FOR query.
-func (s *session) declare(ctx context.Context, stmt *statement) error {
+// splitDeclare returns the tokens of a DECLARE before FOR, and its query.
+func (s *session) splitDeclare(stmt *statement) (head []syntax.Token, query *statement, err error) {
 	tokens := stmt.Tokens()
 	at := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("FOR") })
 	if at < 3 {
-		return &storage.SQLError{State: "42601", Message: "write DECLARE name CURSOR FOR query"}
+		return nil, nil, &storage.SQLError{State: "42601", Message: "write DECLARE name CURSOR FOR query"}
+	}
+	return tokens[:at], cmp.Or(stmt.query, s.newStatement(stmt.Text[tokens[at].End():])), nil
+}
+
+// prepareCursor gives a DECLARE the parameters of its query, if that has any.
+func (s *session) prepareCursor(ctx context.Context, name string, stmt *statement) error {
+	if !slices.ContainsFunc(stmt.Tokens(), func(t syntax.Token) bool { return t.Kind == syntax.Parameter }) {
+		return nil
+	}
+
+	_, query, err := s.splitDeclare(stmt)
+	if err != nil {
+		return err
+	}
+
+	query.declaredParams = stmt.declaredParams
+	err = s.executorFor(ctx).prepareAs(name, query)
+	stmt.query, stmt.params = query, query.params
+	return err
+}
+
+// declare runs DECLARE name [BINARY] [INSENSITIVE] [[NO] SCROLL] CURSOR [WITH[OUT] HOLD] FOR query.
+func (s *session) declare(ctx context.Context, stmt *statement, args []storage.SQLValue) error {
+	tokens, query, err := s.splitDeclare(stmt)
+	if err != nil {
+		return err
 	}
 
 	c := &cursor{}
 	name := s.objectName(tokens[1])
-	for i, t := range tokens[2:at] {
+	for i, t := range tokens[2:] {
 		switch strings.ToUpper(t.Text) {
 		case "BINARY":
 			c.binary = true
@@ -77,7 +104,7 @@ func (s *session) declare(ctx context.Context, stmt *statement) error {
 	}
 
 	c.rows = s.newHeldRows()
-	if err := s.executorFor(ctx).runDumped(s.newStatement(stmt.Text[tokens[at].End():]), c); err != nil {
+	if err := s.executorFor(ctx).runDumped(query, args, c); err != nil {
 		c.rows.Close()
 		return err
 	}

@@ -57,7 +57,7 @@ func (e *executor) lockToRead(tokens []syntax.Token) error {
 
 // runDumped runs the query of COPY TO or DECLARE.
 // For pg_dump of another dialect, it converts a table's values to the types that the dump declares.
-func (e *executor) runDumped(stmt *statement, to sink) error {
+func (e *executor) runDumped(stmt *statement, args []storage.SQLValue, to sink) error {
 	if current, err := e.Schema(); err == nil && e.session.dumping() && !current.IsPostgreSQL() {
 		t, err := e.translate(stmt)
 		if err != nil {
@@ -73,7 +73,7 @@ func (e *executor) runDumped(stmt *statement, to sink) error {
 		}
 	}
 
-	_, err := e.run(stmt, nil, to)
+	_, err := e.run(stmt, args, to)
 	return err
 }
 

@@ -79,10 +79,13 @@ func (s *session) prepare(ctx context.Context, name string, stmt *statement) (er
 	if stmt, err = s.expand(stmt); err != nil {
 		return err
 	}
-	if !stmt.isCommand() {
-		if err := s.executorFor(ctx).prepareAs(name, stmt); err != nil {
-			return err
-		}
+	if stmt.Verb == "DECLARE" {
+		err = s.prepareCursor(ctx, name, stmt)
+	} else if !stmt.isCommand() {
+		err = s.executorFor(ctx).prepareAs(name, stmt)
+	}
+	if err != nil {
+		return err
 	}
 
 	s.statements[name] = stmt

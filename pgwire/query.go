@@ -119,7 +119,7 @@ func (s *session) run(ctx context.Context, stmt *statement, args []storage.SQLVa
 	}
 
 	if stmt.isCommand() {
-		return s.runCommand(ctx, stmt, out)
+		return s.runCommand(ctx, stmt, args, out)
 	}
 	return s.executorFor(ctx).run(stmt, args, out)
 }

@@ -165,7 +165,7 @@ func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error
 	var tag string
 	err := p.Err()
 	if err == nil && stmt.isCommand() {
-		_, err = p.e.session.runCommand(p.e.ctx, stmt, &stream{session: p.e.session})
+		_, err = p.e.session.runCommand(p.e.ctx, stmt, nil, &stream{session: p.e.session})
 	} else if err == nil {
 		tag, err = p.e.run(stmt, args, rowSink(row))
 	}

@@ -36,7 +36,8 @@ type statement struct {
 	syntax.Statement
 	declaredParams []types.Type // parameter types that the client specified
 	*translation
-	keys []storage.SQLValue // its literals, if the translation is that of a template
+	query *statement         // of a prepared DECLARE that has parameters
+	keys  []storage.SQLValue // its literals, if the translation is that of a template
 
 	// The description of a prepared statement, as sent to the client.
 	prepared bool
@@ -155,7 +156,7 @@ func (e *executor) refreshSchema() bool {
 
 // dialect returns the database's dialect, or else the one that the session has set.
 func (e *executor) dialect() pgsql.Dialect {
-	if current, err := e.Schema(); err == nil && current.IsPostgreSQL() && e.session.untranslated() {
+	if current, err := e.Schema(); err == nil && e.session.untranslated() {
 		return pgsql.SQLite
 	} else if err == nil && current.Dialect == pgsql.SQLite && e.session.dumping() {
 		return pgsql.Mixed

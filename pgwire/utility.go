@@ -11,6 +11,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
+	"trivet/storage"
 	"trivet/storage/database"
 )
 
@@ -25,7 +26,7 @@ func (stmt *statement) isCommand() bool {
 }
 
 // runCommand runs a utility statement and returns its command tag.
-func (s *session) runCommand(ctx context.Context, stmt *statement, out *stream) (tag string, err error) {
+func (s *session) runCommand(ctx context.Context, stmt *statement, args []storage.SQLValue, out *stream) (tag string, err error) {
 	if len(stmt.Text) > syntax.MaxSize {
 		return "", syntax.ErrTooLong
 	}
@@ -58,7 +59,7 @@ func (s *session) runCommand(ctx context.Context, stmt *statement, out *stream) 
 		count, err := s.copy(ctx, stmt)
 		return "COPY " + strconv.FormatInt(count, 10), err
 	case "DECLARE":
-		return "DECLARE CURSOR", s.declare(ctx, stmt)
+		return "DECLARE CURSOR", s.declare(ctx, stmt, args)
 	case "FETCH", "MOVE":
 		count, err := s.fetch(ctx, stmt, out)
 		return stmt.Verb + " " + strconv.FormatInt(count, 10), err
