@@ -139,7 +139,7 @@ func (c databaseCommands) importDatabase(
 			return c.Print(result, result.print)
 		}
 
-		if err := file.Layout.Undecided(); err != nil {
+		if err := errors.Join(file.Layout.Undecided(), file.Layout.LostCodes()); err != nil {
 			return fmt.Errorf("%w\nnothing was imported", err)
 		}
 		if err := c.confirmLayout(file.Layout, tryFirst(ctx, target, file, o)); err != nil {

@@ -120,6 +120,7 @@ type Column struct {
 
 	declared  string // the type of the table's column
 	century   string
+	code      Cell // see [Layout.LostCodes]
 	whole     bool // the table's column takes only integers
 	field     int
 	target    target
@@ -408,6 +409,7 @@ func (l *Layout) decide(header []string, guesses []*guess) {
 		if (header[i] != "" || g.sampled > 0 || g.missing != "") && !slices.Contains(l.given.Omit, g.name) {
 			c := g.column(inFile, l.Separator)
 			c.field = i
+			c.code = g.risks.code
 			c.wallClock = g.target == timeTarget && !instantType.MatchString(g.options.Types[strings.ToLower(g.name)])
 			l.Columns = append(l.Columns, c)
 			l.renamed = l.renamed || c.Name != header[i] || isNumber(c.Name)

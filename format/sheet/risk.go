@@ -1,11 +1,14 @@
 package sheet
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"trivet/internal/base/lazyregexp"
+	"trivet/internal/base/textutil"
 )
 
 // risk is a reason why an existing table may store a cell as another value. Only a trial tells whether it does.
@@ -35,6 +38,7 @@ type riskFinder struct {
 	digits, decimals int  // that the column keeps
 	isDate, isZoned  bool
 	lines            [lostColumn + 1][]int
+	code             Cell // the first cell of digits whose zeros or plus sign a column of numbers would drop
 }
 
 func newRiskFinder(name string, o Options) riskFinder {
@@ -56,8 +60,12 @@ func newRiskFinder(name string, o Options) riskFinder {
 }
 
 func (f *riskFinder) add(cell string, line int) {
-	if r := f.riskOf(cell); r != noRisk && len(f.lines[r]) < riskyRows {
+	r := f.riskOf(cell)
+	if r != noRisk && len(f.lines[r]) < riskyRows {
 		f.lines[r] = append(f.lines[r], line)
+	}
+	if r == lostPrefix && f.target == numberTarget && f.code.Line == 0 && allDigits(strings.TrimSpace(cell)[1:]) {
+		f.code = Cell{Line: line, Text: textutil.Abbreviate(strings.Clone(cell), 40)}
 	}
 }
 
@@ -97,6 +105,20 @@ func (f *riskFinder) riskOfNumber(cell string) risk {
 		return lostDigits
 	}
 	return noRisk
+}
+
+// LostCodes returns an error if the table would store a code such as 01040 as a number, and the user has not chosen
+// to read its column so.
+func (l *Layout) LostCodes() error {
+	var errs []error
+	for _, c := range l.Columns {
+		if c.code.Line != 0 && c.Reason != Chosen {
+			errs = append(errs, fmt.Errorf("column %s: %q in line %d would lose its beginning in the table's column of numbers; "+
+				"keep it with --widen %q, or give --column %q if numbers are meant",
+				c.Name, c.code.Text, c.code.Line, c.Name+"=text", c.Name+"="+string(DecimalPoint)))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // Risky returns a copy of the layout that yields only a few rows: the first whose values the existing table may
