@@ -38,7 +38,7 @@ func startLoad(t *testing.T, members map[string]*member) *load {
 	for _, m := range members {
 		for name, p := range protocols {
 			c := &client{protocol: p, name: m.name + name, at: m}
-			m.run("trivet database add " + c.name + " --owner " + account)
+			m.run("trivet database add --dialect auto " + c.name + " --owner " + account)
 			if _, err := postSQL(m.host, c.name, "CREATE TABLE t (mark TEXT)"); err != nil {
 				t.Fatal(err)
 			}

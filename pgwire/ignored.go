@@ -1,17 +1,18 @@
 package pgwire
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
+	"trivet/internal/base/textutil"
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
 
 // Clients set many PostgreSQL parameters that have no effect here, so outside the dialect
-// postgresql SET accepts any. This file handles those that a client would expect to change which
-// rows are read or written.
+// postgresql SET accepts any. This file refuses those that a client would expect to change which
+// rows or values are read or written.
 
 // settingWords are the parameters that SET takes without "=" or "TO".
 var settingWords = map[string]string{
@@ -22,43 +23,55 @@ var settingWords = map[string]string{
 var (
 	ownRoles     = syntax.NewKeywords("none default")
 	ownEncodings = syntax.NewKeywords("utf8 utf-8 unicode sql_ascii auto default")
-	ownSchemas   = syntax.NewKeywords("pg_catalog $user default")
+	ownSchemas   = syntax.NewKeywords("public main pg_catalog pg_temp information_schema $user default")
 )
 
-// checkIgnored refuses, or warns about, a significant setting that has no effect here.
+// checkIgnored refuses a significant setting that would have no effect here.
 func (s *session) checkIgnored(name, value string) error {
-	why := ""
+	hint := ""
 	switch name {
 	case "session_replication_role":
 		if strings.EqualFold(value, "replica") {
-			return pgsql.Unsupported("session_replication_role = replica",
-				"triggers always fire; PRAGMA foreign_keys=OFF stops the actions of foreign keys")
+			hint = "triggers always fire; PRAGMA foreign_keys=OFF stops the actions of foreign keys"
 		}
 	case "role", "session_authorization":
 		if !ownRoles.Has(value) && !strings.EqualFold(value, s.identity.Address) {
-			why = "the session keeps the privileges of its login"
+			return &pgsql.Error{State: "42501", Message: "permission denied to set " + name,
+				Hint: "a session keeps the privileges of its login"}
 		}
 	case "search_path":
-		schemas := strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(`, "`, r) })
-		if !slices.Contains(schemas, "public") && len(slices.DeleteFunc(schemas, ownSchemas.Has)) > 0 {
-			why = "all tables are in the schema public"
+		if slices.ContainsFunc(namespace.List(value), isOtherSchema) {
+			hint = "all tables are in the schema public; a database of the dialect postgresql can have others"
 		}
 	case "client_encoding":
 		if !ownEncodings.Has(value) {
-			why = "all text is taken as UTF-8"
+			hint = "all text is UTF-8"
 		}
 	case "intervalstyle":
 		if value == "sql_standard" || value == "postgres_verbose" {
-			why = "intervals are printed in the styles postgres and iso_8601"
+			hint = "use the style postgres or iso_8601"
 		}
 	case "standard_conforming_strings":
 		if !trueWords.Has(value) && !strings.EqualFold(value, "default") {
-			why = "a backslash is an escape only in E'…'"
+			hint = "a backslash is an escape only in E'…'"
 		}
 	}
 
-	if why != "" {
-		s.notice("01000", fmt.Sprintf("%s = %.60q is ignored: %s", name, value, why))
+	if hint == "" {
+		return nil
+	}
+	return pgsql.Unsupported(name+" = "+textutil.Abbreviate(value, 60), hint)
+}
+
+func isOtherSchema(name string) bool { return name != "" && !ownSchemas.Has(name) }
+
+// checkStartup is [session.checkIgnored] for the settings of the StartupMessage. It leaves out the encoding, which
+// psql takes from the terminal, and which the server's answer corrects.
+func (s *session) checkStartup() error {
+	for name, value := range s.settings {
+		if err := s.checkIgnored(name, value); err != nil && name != "client_encoding" {
+			return err
+		}
 	}
 	return nil
 }

@@ -357,6 +357,9 @@ func (s *session) establish(ctx context.Context) error {
 	if err := s.adoptDialect(ctx); err != nil {
 		return err
 	}
+	if err := s.checkStartup(); err != nil && !s.databaseIsPostgreSQL() {
+		return err
+	}
 	s.openZone()
 	s.initialSettings = maps.Clone(s.settings)
 	return nil

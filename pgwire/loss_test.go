@@ -78,8 +78,6 @@ func TestRebuildKeepsRowsOfOtherTables(t *testing.T) {
 			[]string{"ERROR:  FOREIGN KEY", kept}},
 		"on again": {off + "SELECT 'a'; PRAGMA foreign_keys;" + on +
 			"DELETE FROM member WHERE id = 1;" + clubRows, []string{"a\n0\n", "rows|1|1|1"}},
-		"without the pragma": {"DROP TABLE member;",
-			[]string{`WARNING:  DROP TABLE "member" cascaded: 2 rows deleted in table "payment"`}},
 	})
 }
 
@@ -136,10 +134,6 @@ TO a; COMMIT;` + names, []string{"ERROR:  UNIQUE", "names|Ann/Bob/Cy\n"}},
 		"DISCARD PLANS": {"SET default_transaction_read_only = on; DISCARD PLANS; DELETE FROM member;",
 			[]string{"ERROR:  cannot write in a read-only"}},
 		"a replica": {"SET session_replication_role = replica;", []string{"ERROR:  session_repl"}},
-		"settings": {`SET ROLE guest; SET search_path TO test; SET client_encoding = 'LATIN1';
-			SET standard_conforming_strings = off; SET search_path = "$user", public; SET NAMES 'UTF8';`,
-			[]string{`role = "guest" is ignored`, `"test" is ignored`, `"LATIN1" is ignored`,
-				"only in E'…'\nSET\nSET\nSET\n"}},
 		"a trigger without its end": {`CREATE TRIGGER t AFTER INSERT ON member BEGIN SELECT 1;
 			CREATE TABLE u (a);`, []string{"ERROR:  an earlier CREATE TRIGGER is not complete"}},
 		"COPY into another schema": {"COPY other.member FROM STDIN;",

@@ -64,8 +64,8 @@ func (c databaseCommands) databaseCreateCommand() *cobra.Command {
 	cmd.Flags().StringVar(&in.Owner, "owner", "",
 		"account that owns it; the first administrator if not given")
 	cmd.Flags().Var(&quota, "quota", "maximum size in bytes; 0: unlimited")
-	cmd.Flags().StringVar(&in.Dialect, "dialect", dialect.Auto,
-		"its SQL: postgresql, sqlite, or auto, which guesses for each table")
+	cmd.Flags().StringVar(&in.Dialect, "dialect", "",
+		"its SQL: postgresql, sqlite, or auto, which guesses for each table; if not given, postgresql, or that of a SQLite file imported first")
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := dialect.Check(in.Dialect); err != nil {
@@ -80,14 +80,9 @@ func (c databaseCommands) databaseCreateCommand() *cobra.Command {
 			return err
 		}
 
-		if !cmd.Flags().Changed("dialect") {
-			fmt.Fprintf(c.Err, "warning: without --dialect, the dialect is guessed for each table, and dates and amounts may go "+
-				"unchecked; choose one with 'trivet database convert%s %s --dialect postgresql' (or sqlite)\n", c.Dir.Flag(), made.Name)
-		}
-
 		return c.Print(made, func(w io.Writer) {
-			fmt.Fprintf(w, "database %s belongs to %s; open it with 'trivet sql%s -d %[1]s'\n",
-				made.Name, made.Owner, c.Dir.Flag())
+			fmt.Fprintf(w, "database %s belongs to %s, and has the dialect %s; open it with 'trivet sql%s -d %[1]s'\n",
+				made.Name, made.Owner, made.Dialect, c.Dir.Flag())
 		})
 	}
 	return cmd

@@ -108,7 +108,7 @@ func (d demoInfo) sqlCommands(dir datadir.Dir) []string {
 		os.Args[0], dir),
 		fmt.Sprintf("%s sql --data %s -d %s -c 'SELECT * FROM ticket'  # after a mail to %s",
 			os.Args[0], dir, helpDeskDatabase, helpDeskAddress),
-		fmt.Sprintf("%s database add --data %s shop --dialect postgresql", os.Args[0], dir)}
+		fmt.Sprintf("%s database add --data %s shop", os.Args[0], dir)}
 	if address, ok := d.Listen[config.ListenSQL]; ok {
 		if host, port, err := net.SplitHostPort(address); err == nil {
 			for _, database := range []string{demoDatabase, mailview.PostgreSQLDatabase} {

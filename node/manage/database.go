@@ -15,7 +15,7 @@ type (
 		Owner string `json:"owner"` // empty: the first administrator
 		Quota int64  `json:"quota_bytes"`
 
-		Dialect string `json:"dialect,omitempty"` // postgresql, sqlite or auto; empty: auto
+		Dialect string `json:"dialect,omitempty"` // postgresql, sqlite or auto; empty: the default
 	}
 	DatabaseList struct {
 		Dropped     bool `json:"dropped"`

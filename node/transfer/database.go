@@ -175,6 +175,9 @@ func (t SQLTarget) ImportFile(
 	if err := in.Run(ctx, sqlfile.Remote(conn), parts, progress); err != nil {
 		return Copied{}, explainImport(err, in.Unfinished())
 	}
+	if name := in.Adopted(); name != "" {
+		fmt.Fprintf(t.Notices, "database %s has the dialect %s now, like the file\n", t.Database, name)
+	}
 	b := &Balance{MayRepeat: in.MayRepeat()}
 	b.Imported, b.Already, b.Skipped = in.Balance()
 	b.Found = b.Imported + b.Already + b.Skipped

@@ -74,16 +74,14 @@ func (m *migration) objectOf(kind, name string) *schema.Object {
 }
 
 // detach removes the dependents of a table, view or index. It reports whether it has handled
-// foreign keys. If not, SQLite's DROP deletes the table's rows first, which cascades to rows that
-// refer to them.
+// foreign keys. It leaves those of a table that is being rebuilt.
 func (m *migration) detach(o *schema.Object) (released bool) {
 	t := m.lookup(o.Name)
 	if t != nil && m.Cascade {
 		m.dropViews(t, map[string]bool{})
 	}
 	if t != nil && m.Object == "TABLE" {
-		replaced := m.db.ForeignKeysOff()
-		if released = m.Cascade || !replaced && (t.Strict || len(m.Names) > 1); released {
+		if released = m.Cascade || !m.db.ForeignKeysOff(); released {
 			m.release(t, "", m.Cascade)
 		}
 		m.notes().ForgetSequenceOf(o.Name)

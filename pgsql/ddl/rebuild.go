@@ -70,8 +70,10 @@ func (m *migration) release(parent *schema.Table, column string, cascade bool) {
 		}
 		if a := (alteration{m, child}); !m.lists(child.Name) && a.removeAll(refers) {
 			if !cascade {
-				fail("2BP01", "a foreign key of table %q depends on table %q; drop it first, "+
+				err := pgsql.Errorf("2BP01", "a foreign key of table %q depends on table %q; drop it first, "+
 					"or use CASCADE", child.Name, parent.Name)
+				err.Hint = "to rebuild the table and keep the rows that refer to it, put PRAGMA foreign_keys=OFF before"
+				pgsql.Abort(err)
 			}
 			a.save(nil)
 		}

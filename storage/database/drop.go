@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	lib "modernc.org/sqlite/lib"
+
+	"trivet/internal/pgsql/dialect"
 )
 
 // RestrictDrops is a statement after which its transaction enforces foreign keys, and fails at a
@@ -41,8 +43,8 @@ func (counts rowCounts) String() string {
 }
 
 // dropTable executes DROP TABLE. SQLite first deletes the table's rows, which triggers the ON
-// DELETE actions of other tables. dropTable reports those as a warning, or fails after
-// [RestrictDrops].
+// DELETE actions of other tables. dropTable then fails after [RestrictDrops] and in the dialect auto,
+// and otherwise reports them as a warning.
 func (w *workspace) dropTable(ctx context.Context, st *stmt, sink Sink) (Outcome, error) {
 	w.endCapture() // the feed has no rows for schema changes
 	counts := rowCounts{}
@@ -59,7 +61,7 @@ func (w *workspace) dropTable(ctx context.Context, st *stmt, sink Sink) (Outcome
 	switch {
 	case err != nil, len(counts) == 0:
 		return out, err
-	case w.keys.mode != keysRestricted:
+	case w.keys.mode != keysRestricted && w.dialect() != dialect.Auto:
 		out.Warning = fmt.Sprintf("DROP TABLE %q cascaded: %s", st.info.drops, counts)
 		return out, nil
 	}

@@ -5,20 +5,14 @@ import (
 	"errors"
 	"slices"
 
-	"trivet/pgsql"
-	"trivet/pgsql/schema"
+	"trivet/internal/pgsql/dialect"
 )
 
 // This file lets a private transaction commit in a postgresql database. Clients have those only
 // through a [Session] without translation.
 
 // locksRows reports whether the database has the dialect whose transactions lock rows.
-func (w *workspace) locksRows() (locks bool) {
-	// An error means that the database has no dialect of its own.
-	_, _ = w.rowInternal("SELECT name FROM "+schema.DialectView,
-		func(st *stmt) { locks = st.text(0) == string(pgsql.PostgreSQL) })
-	return locks
-}
+func (w *workspace) locksRows() bool { return w.dialect() == dialect.PostgreSQL }
 
 // excludeOthers makes sure that a private workspace can commit without disregarding row locks and
 // counters, which only the leader knows. It returns [ErrVersion] if the transaction must instead be

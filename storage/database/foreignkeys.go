@@ -91,6 +91,9 @@ func (k foreignKeys) suspendsFor(in Statement) bool {
 
 // execute runs a client's statement.
 func (w *workspace) execute(ctx context.Context, st *stmt, sink Sink, most int64) (Outcome, error) {
+	if err := w.guardDialect(st); err != nil {
+		return Outcome{}, err
+	}
 	if err := w.loadGuards(st.info); err != nil {
 		return Outcome{}, err
 	}

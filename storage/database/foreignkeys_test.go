@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"trivet/internal/pgsql/dialect"
 )
 
 const club = `CREATE TABLE member (id INTEGER PRIMARY KEY, name TEXT,
@@ -128,6 +130,9 @@ func TestDropTableWarnsOfOtherTablesRows(t *testing.T) {
 	f := newFixture(t, Limits{})
 	f.log.feed = true
 	s := f.session()
+	if _, _, err := s.Run(t.Context(), Statement{SQL: dialect.Declaration(dialect.SQLite), Rebuild: true}, &Rows{}); err != nil {
+		t.Fatal(err)
+	}
 	f.must(s, club+`; CREATE TABLE tree (id INTEGER PRIMARY KEY, up REFERENCES tree ON DELETE CASCADE);
 		INSERT INTO tree VALUES (1, NULL), (2, 1); ANALYZE`)
 

@@ -314,6 +314,7 @@ type stmt struct {
 	firing   *plpgsql.Firing // its triggers; nil until one fires
 	mail     *mailTables     // nil unless it reads mail; it is then never cached
 	edits    []schema.Edit   // [Statement.Edits] of the current execution
+	rebuilds bool            // [Statement.Rebuild] of the current execution
 
 	written     map[string][]int64 // the rows of guarded tables in the last step
 	locksRowsOf []string           // tables

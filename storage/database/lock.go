@@ -2,10 +2,13 @@ package database
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"time"
 
 	lib "modernc.org/sqlite/lib"
+
+	"trivet/internal/pgsql/dialect"
 )
 
 var errLocked = fail(StateLocked, "try again",
@@ -30,6 +33,7 @@ func (s *Session) lockForUpdate(ctx context.Context, timeout time.Duration) erro
 			return errLocked
 		case had, ctx.Err() == nil && time.Since(asked) < holdTimeout: // or the leader is unreachable
 			t.unlock = release
+			t.lockEnds = time.Now().Add(MaxHold)
 		case ctx.Err() != nil, time.Now().After(t.until):
 			return fail(StateCanceled, "",
 				"the statement was cancelled while it waited for the write lock")
@@ -53,6 +57,56 @@ func (s *Session) lockForUpdate(ctx context.Context, timeout time.Duration) erro
 
 	w.abandon()
 	return nil
+}
+
+var errLapsed = fail(StateConflict, "retry the transaction, and commit sooner; in a postgresql database, locks do not lapse",
+	"the transaction's lock has lapsed after %v, and another has used the database since", MaxHold)
+
+// relockTime is how long a COMMIT waits for a lock that has lapsed.
+const relockTime = 500 * time.Millisecond
+
+// lockLapsed reports whether the transaction has outlasted the lock of [Session.lockForUpdate] in an auto database.
+func (t *transaction) lockLapsed() bool {
+	return !t.lockEnds.IsZero() && time.Now().After(t.lockEnds) && t.w != nil && t.w.dialect() == dialect.Auto
+}
+
+// commitRelocked commits a transaction whose lock has lapsed, provided that the lock is free and nobody has
+// written meanwhile. A slow transaction that is alone so loses nothing.
+func (s *Session) commitRelocked(ctx context.Context) error {
+	t := s.tx
+	waiting, cancel := context.WithTimeout(ctx, relockTime)
+	defer cancel()
+
+	t.unlock()
+	var had bool
+	if t.unlock, had = s.db.hold(waiting, MaxHold); !had {
+		return errLapsed
+	}
+
+	if s.Before != nil {
+		if err := s.Before(ctx); err != nil {
+			return err
+		}
+	}
+	if !t.hasNewestVersion() {
+		return errLapsed
+	}
+
+	err := t.commit(ctx)
+	if errors.Is(err, ErrVersion) {
+		return errLapsed
+	}
+	return err
+}
+
+// hasNewestVersion reports whether the transaction has seen all commits that this node has applied.
+func (t *transaction) hasNewestVersion() bool {
+	w, err := t.w.d.workspace()
+	if err != nil {
+		return false
+	}
+	defer w.abandon()
+	return w.rebase() == nil && w.snap.version == t.w.snap.version
 }
 
 // lockAtBegin takes the write lock if the BEGIN of the new transaction asks for it.

@@ -32,6 +32,9 @@ func (s *Session) runPrivate(ctx context.Context, in Statement, sink Sink) (out 
 			return out, "", err
 		}
 	}
+	if in.Lock && t.unlock != nil && t.lockEnds.IsZero() { // the priority of a retry serves as the lock
+		t.lockEnds = t.begun.Add(holdTime(s.conflictedDuration))
+	}
 	if err == nil && t.w == nil {
 		if err = s.enter(ctx); err == nil {
 			err = s.appendAgain(ctx)

@@ -99,9 +99,6 @@ func (in Statement) clone() Statement {
 
 var errSeveral = fail(StateSyntax, "send them one by one", "there is more than one statement")
 
-var errSetsDialect = fail(StateDenied, "use 'trivet database convert'",
-	"permission denied: the view trivet_dialect records the database's dialect")
-
 func itoa(n int64) string { return strconv.FormatInt(n, 10) }
 
 // parameter is a numbered or a named parameter of a statement.
@@ -138,13 +135,10 @@ func (s *stmt) parameters() (count int, names []string) {
 
 // fill readies a client's statement for execution with the given privilege.
 func (s *stmt) fill(in Statement, privilege Privilege) error {
-	if s.info.setsDialect && !s.info.Explain && !in.Rebuild {
-		return errSetsDialect
-	}
-
 	*s.c.account = in.Account
 	s.schema = in.Schema
 	s.edits = in.Edits
+	s.rebuilds = in.Rebuild
 	s.c.invocation = invocation{c: s.c, context: in.Context, privilege: privilege, viewer: in.Viewer}
 	return s.bindParameters(in)
 }

@@ -22,8 +22,9 @@ type transaction struct {
 	rerun                  rerun
 	redrawn                map[int64]int64 // by a rerun; see [drawnBy]
 	idle                   *time.Timer
-	unlock                 func() // releases the write lock; nil if it is not held
-	noSavepoint            bool   // it is known to have none
+	unlock                 func()    // releases the write lock; nil if it is not held
+	lockEnds               time.Time // of the lock that a statement has asked for, or zero
+	noSavepoint            bool      // it is known to have none
 	failed                 bool
 	ended                  *Error // why the server has rolled it back, or nil
 	conflict               error  // the cause of that if a retry may succeed, or nil
@@ -259,7 +260,12 @@ func (s *Session) finish(ctx context.Context, how string) error {
 	}
 
 	t, took := s.tx, time.Since(s.tx.begun)
-	err := t.commit(ctx)
+	var err error
+	if t.lockLapsed() {
+		err = s.commitRelocked(ctx)
+	} else {
+		err = t.commit(ctx)
+	}
 	s.end() // release the write lock before a rerun
 
 	if errors.Is(err, ErrVersion) {

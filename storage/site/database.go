@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"trivet/internal/pgsql/dialect"
 	"trivet/storage/database"
 	"trivet/storage/engine"
 	"trivet/storage/sql"
@@ -21,19 +22,19 @@ type addSiteDatabase struct {
 }
 
 // Database returns the name of an environment's database, creating it on first use. No account owns
-// it; the site's owners are granted full access.
+// it; the site's owners are granted full access. Its dialect is auto, because applications send SQLite's SQL.
 func (s *Store) Database(ctx context.Context, site *Site, environment string) (string, error) {
-	return s.DatabaseIn(ctx, "", site, environment)
+	return s.DatabaseIn(ctx, dialect.Auto, site, environment)
 }
 
 // DatabaseIn is like [Store.Database], and gives a new database a dialect.
 func (s *Store) DatabaseIn(
-	ctx context.Context, dialect string, site *Site, environment string,
+	ctx context.Context, inDialect string, site *Site, environment string,
 ) (string, error) {
 	if e := site.Environment(environment); e != nil && e.Database != "" {
 		return e.Database, nil
 	}
-	image, err := sql.Image("create a database", dialect)
+	image, err := sql.Image("create a database", inDialect)
 	if err != nil {
 		return "", err
 	}

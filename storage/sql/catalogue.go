@@ -16,10 +16,10 @@ import (
 func (s *Store) CreateDatabase(
 	ctx context.Context, name, owner string, quota int64,
 ) (Database, error) {
-	return s.CreateDatabaseIn(ctx, "", name, owner, quota)
+	return s.CreateDatabaseIn(ctx, "auto", name, owner, quota)
 }
 
-// CreateDatabaseIn is like [Store.CreateDatabase] for the dialect postgresql, sqlite or auto.
+// CreateDatabaseIn is like [Store.CreateDatabase] for the dialect postgresql, sqlite or auto, or "" for the default.
 func (s *Store) CreateDatabaseIn(
 	ctx context.Context, dialect, name, owner string, quota int64,
 ) (Database, error) {

@@ -11,19 +11,21 @@ import (
 	"trivet/storage/engine"
 )
 
-// Image returns the initial content of a database with a dialect. An empty name stands for auto.
+// Image returns the initial content of a database with a dialect. An empty name stands for the default,
+// postgresql.
 func Image(op, name string) ([]byte, error) {
 	if err := dialect.Check(name); err != nil {
 		return nil, engine.Fail(op, engine.KindInvalid, err.Error())
 	}
 
 	var statements []string
-	if name != "" && name != dialect.Auto {
-		statements = append(statements, dialect.Declaration(name))
-	}
-
-	if name == dialect.PostgreSQL {
-		statements = append(statements, dialect.DeclareSnapshots(true))
+	switch name {
+	case "":
+		statements = dialect.Default()
+	case dialect.PostgreSQL:
+		statements = []string{dialect.Declaration(name), dialect.DeclareSnapshots(true)}
+	case dialect.SQLite:
+		statements = []string{dialect.Declaration(name)}
 	}
 
 	image, err := database.ImageAfter(statements)

@@ -116,10 +116,10 @@ func (in *Import) fitDialect(postgreSQL bool) error {
 		return nil
 	case postgreSQL:
 		refusal.Err = errors.New("the file has SQLite's tables, and the database has the dialect postgresql")
-		refusal.Hint = "import it into a database of the dialect auto, and run 'trivet database convert'"
+		refusal.Hint = "import it into a new database, added without --dialect; 'trivet database convert' can then convert that"
 	default:
 		refusal.Err = errors.New("the file is a copy of a database of the dialect postgresql")
-		refusal.Hint = "import it into one made by 'trivet database add NAME --dialect postgresql'"
+		refusal.Hint = "import it into one made by 'trivet database add NAME'"
 	}
 	return refusal
 }

@@ -77,6 +77,8 @@ type Import struct {
 	bar    Progress
 	file   File
 
+	adopted string // see [Import.Adopted]
+
 	leastValues int // of an INSERT; see valuesForDistance
 
 	mayRepeat bool      // see [Import.MayRepeat]
@@ -136,7 +138,15 @@ func (in *Import) Run(ctx context.Context, to Peer, parts bool, bar Progress) er
 	if err := in.expectRefusals(in.file.Layout != nil && in.file.Layout.SkipInvalid); err != nil {
 		return err
 	}
-	return in.withLine(in.copyAndCommit())
+
+	err := in.withLine(in.copyAndCommit())
+	if err == nil {
+		return nil
+	}
+	if restoring := in.restoreDialect(); restoring != nil {
+		return fmt.Errorf("%w; the database keeps the file's dialect: %v", err, restoring)
+	}
+	return err
 }
 
 // connect readies a peer for the import, and fits the file to its dialect.
@@ -156,13 +166,19 @@ func (in *Import) connect(ctx context.Context, to Peer, parts bool) error {
 		return err
 	}
 
+	in.ctx, in.peer = ctx, to
 	if postgreSQL {
+		if err := in.adoptDialect(); err != nil {
+			return err
+		}
+	}
+
+	if postgreSQL = postgreSQL && in.adopted == ""; postgreSQL {
 		if in.leastValues, err = valuesForDistance(ctx, to); err != nil {
 			return err
 		}
 	}
 
-	in.ctx, in.peer = ctx, to
 	if err := in.findRepeatRisk(); err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/internal/base/crypt"
+	"trivet/internal/pgsql/dialect"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
@@ -525,8 +526,8 @@ func schemaOf(ask asker) (s sqliteSchema, err error) {
 	for _, name := range []string{"user_version", "application_id"} {
 		if err == nil {
 			err = ask("PRAGMA "+name, func(row []string) {
-				if row[0] != "0" {
-					s.numbers = append(s.numbers, "PRAGMA "+name+" = "+row[0])
+				if sql := "PRAGMA " + name + " = " + row[0]; row[0] != "0" && sql != dialect.DeclareUnnamed {
+					s.numbers = append(s.numbers, sql)
 				}
 			})
 		}

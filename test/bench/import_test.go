@@ -31,7 +31,7 @@ func measureImport(b *testing.B, args ...string) {
 	n := harness.SetUp(b, filepath.Join(b.TempDir(), "data"))
 	n.Start()
 	defer n.Stop()
-	n.Command("", "database", "add", "d", "--owner", "admin@test.example")
+	n.Command("", "database", "add", "d", "--dialect", "auto", "--owner", "admin@test.example")
 	before, cmd := n.CPU(), n.Exec(b.Context(), append(args, "--data", n.Data)...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		b.Fatalf("%v: %s", err, out)

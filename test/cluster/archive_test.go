@@ -155,7 +155,7 @@ func TestErasureLeavesNoByte(t *testing.T) {
 	n.Has(n.IMAP(old, password, "SELECT INBOX"), "1 EXISTS")
 	n.Run("account rename " + old + " " + zelda)
 	n.Run("group add team@" + domain + " " + zelda + " bob@" + domain)
-	n.Run("database add diary --owner " + zelda)
+	n.Run("database add --dialect auto diary --owner " + zelda)
 	n.Command("", "sql", "-d", "diary", "-c", "CREATE TABLE diagnosis (a text)")
 	n.Groupware(zelda, "diagnosis")
 	n.Site(zelda, "diagnosis")

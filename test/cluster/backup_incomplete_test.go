@@ -14,7 +14,7 @@ import (
 func TestBackupSaysWhichDatabaseItLacks(t *testing.T) {
 	t.Parallel()
 	n, place := harness.NewNode(t), t.TempDir()
-	n.Command("", "database", "add", "shop")
+	n.Command("", "database", "add", "shop", "--dialect", "auto")
 	n.Command("", "backup", place)
 	n.Stop()
 	files, _ := filepath.Glob(filepath.Join(n.Data, "state", "databases", "*.db"))

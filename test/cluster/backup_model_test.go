@@ -55,7 +55,7 @@ func newBackupModel(t *testing.T, seed uint64) *backupModel {
 	t.Cleanup(m.Stop)
 	m.setClock = m.WithClock()
 	m.recipient = m.Value(m.Run("backup key "+m.key), "recipient")
-	m.Run("database add shop")
+	m.Run("database add --dialect auto shop")
 	inDatabase(m.Office, "shop", "CREATE TABLE t (b BLOB)")
 	harness.SendAll(t, m.At("smtp"), 4, harness.MailsTo("ann", 200, 500))
 	m.RunAgainst(m.s3, "storage tier s3://shelf/old --after 0s")

@@ -100,7 +100,7 @@ func serveOneBlob(t *testing.T, dir, backup, downloads string, fetched *sync.Map
 func TestRestoreFromS3Resumes(t *testing.T) {
 	// Not parallel: it sets the environment.
 	n, to := harness.Office{Node: harness.NewNode(t)}, t.TempDir()
-	n.Run("database add shop")
+	n.Run("database add --dialect auto shop")
 	n.Command("", "sql", "-d", "shop", "-c", `CREATE TABLE t (b BLOB);
 		INSERT INTO t VALUES (randomblob(2500000)), (randomblob(2500000))`) // several blobs
 	id := n.BackUp(to).ID

@@ -68,7 +68,7 @@ func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{Flags: []string{"--pack-size", "4MiB", "--housekeeping", "1s"}}, "ann")
 	first := c.Nodes[0]
-	first.Command("", "database", "add", "shop", "--owner", "admin@"+domain)
+	first.Command("", "database", "add", "shop", "--dialect", "auto", "--owner", "admin@"+domain)
 	first.MustSQL("CREATE TABLE sold (n INTEGER PRIMARY KEY)")
 	to := filepath.Join(t.TempDir(), "kept")
 

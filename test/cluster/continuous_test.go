@@ -38,7 +38,7 @@ func TestContinuousBackupOnThreeNodes(t *testing.T) {
 		"--log-keep", "64KiB", "--log-snapshot", "128KiB"}}, "ann")
 	n, to, mails := harness.Office{Node: c.Leader()}, t.TempDir(), harness.MailsTo("ann", 6, 200_000)
 	create := func(name string) {
-		n.Run("database add " + name)
+		n.Run("database add --dialect auto " + name)
 		inDatabase(n, name, "CREATE TABLE t (a text); INSERT INTO t VALUES ('one')")
 	}
 	create("shop")
@@ -143,7 +143,7 @@ func TestRestoreInTheConsole(t *testing.T) {
 
 	n.Run("database drop " + name + " --yes")
 	for i := range 3 {
-		n.Run(fmt.Sprintf("database add shop_20010101_00000%d --owner %s", i, ann))
+		n.Run(fmt.Sprintf("database add --dialect auto shop_20010101_00000%d --owner %s", i, ann))
 	}
 	n.Has(owner.Post(page, form), "3 restored copies")
 	copies(admin, page, "The copy is ready")
@@ -154,7 +154,7 @@ func TestRestoreInTheConsole(t *testing.T) {
 
 	n.Run("database drop shop --yes")
 	n.Run("database drop " + name + " --yes")
-	n.Run("database add shop --owner " + bob)
+	n.Run("database add --dialect auto shop --owner " + bob)
 	n.Has(other.Post(page, form), "did not exist at that time")
 	n.Stop()
 	n.Has(holding(n, os.DirFS(n.Data), string(key[len(key)-40:len(key)-1])), "!<")

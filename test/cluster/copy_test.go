@@ -79,7 +79,7 @@ func TestMovedNode(t *testing.T) {
 		})
 	}
 	n.Run("backup schedule " + t.TempDir() + " --continuous")
-	n.Run("database add shop --owner " + admin)
+	n.Run("database add --dialect auto shop --owner " + admin)
 	n.Run("database outbox shop --send-from " + admin)
 
 	n.Stop()

@@ -67,7 +67,7 @@ func TestKilledAtEverySite(t *testing.T) {
 		"--pack-size", "2MiB", "--housekeeping", "100ms")
 	prepared.Start()
 	prepared.Command(password, "account", "add", "ann@"+domain, "--password-stdin")
-	prepared.Command("", "database", "add", "books")
+	prepared.Command("", "database", "add", "books", "--dialect", "auto")
 	prepared.Command("", "sql", "-d", "books", "-c", "CREATE TABLE entry (n)")
 	prepared.Stop()
 	for _, site := range append(raft.Sites(), storage.Sites()...) {

@@ -146,7 +146,7 @@ func (in *installation) install(address, setting string) {
 	in.follow("Make it three", in.addMachine(), setting)
 	first.Command("", "domain", "add", domain)
 	first.Command(password, "account", "add", "ann@"+domain, "--password-stdin")
-	first.Command("", "database", "add", "shop", "--owner", "ann@"+domain)
+	first.Command("", "database", "add", "shop", "--dialect", "auto", "--owner", "ann@"+domain)
 	first.Command("", "sql", "-d", "shop", "-c", "CREATE TABLE sale (n INTEGER)")
 	in.Settle()
 }

@@ -199,11 +199,11 @@ func TestCompactionNamesTheBytesThatANodeLacks(t *testing.T) {
 func TestErasingADatabase(t *testing.T) {
 	t.Parallel()
 	n := harness.Office{Node: harness.NewNode(t, "ann")}
-	n.Run("database add shop --owner " + harness.DAVAnn)
+	n.Run("database add --dialect auto shop --owner " + harness.DAVAnn)
 	n.Must(runSQL(n, "CREATE TABLE log (line text); SELECT * FROM log")) // leaves idle connections
 	n.Refuses("database erase shop --yes", "only a removed database")
 	n.Run("database drop shop --yes")
-	n.Run("database add shop")
+	n.Run("database add --dialect auto shop")
 
 	n.Run("archive hold " + harness.DAVAnn + " lawsuit")
 	n.Refuses("database erase shop --yes", "legal hold")

@@ -58,7 +58,7 @@ func TestDeletingOnAFullDisk(t *testing.T) {
 	for _, a := range []string{"ann", "bob"} {
 		n.Command(password, "account", "add", a+"@"+domain, "--password-stdin")
 	}
-	n.Command("", "database", "add", "shop")
+	n.Command("", "database", "add", "shop", "--dialect", "auto")
 	n.Command("", "sql", "--database", "shop", "--command", `CREATE TABLE t (a); CREATE TABLE u (a); INSERT INTO u VALUES (1);
 		INSERT INTO t WITH RECURSIVE c (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c WHERE x < 9000) SELECT randomblob(100) FROM c`)
 	harness.SendAll(t, n.At("smtp"), 4, append(harness.MailsTo("ann", 60, 1_000_000), harness.MailsTo("bob", 5, 100_000)...))

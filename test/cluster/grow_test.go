@@ -33,7 +33,7 @@ func TestDefaultSetupGrowsWithoutRestart(t *testing.T) {
 	first := defaultMachine(t, network, 0)
 	first.Run("setup admin@" + domain + " --password-stdin")
 	start(first)
-	first.Run("database add shop --owner admin@" + domain)
+	first.Run("database add --dialect auto shop --owner admin@" + domain)
 	page := first.Caller(t)
 	page.URL = "http://localhost"
 	page.Client.Transport = first.Transport()

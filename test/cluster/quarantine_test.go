@@ -15,7 +15,7 @@ import (
 func TestUnappliableChange(t *testing.T) {
 	t.Parallel()
 	c := harness.NewCluster(t, 3, "ann")
-	c.Nodes[0].Command("", "database", "add", "shop")
+	c.Nodes[0].Command("", "database", "add", "shop", "--dialect", "auto")
 	c.Nodes[0].MustSQL("CREATE TABLE t (a)", "INSERT INTO t VALUES (1)")
 	version := c.Nodes[0].ListedDatabase().Version
 	seed := uint64(0)
@@ -77,7 +77,7 @@ func TestUnappliableChange(t *testing.T) {
 func TestBrowserQuarantine(t *testing.T) {
 	t.Parallel()
 	n, _ := harness.NewTLSNode(t, "--resolver", "off")
-	n.Command("", "database", "add", "shop")
+	n.Command("", "database", "add", "shop", "--dialect", "auto")
 	n.Command("", "sql", "-d", "shop", "-c", "CREATE TABLE t (a)")
 	n.Stop()
 	n.Env = []string{"TRIVET_FAILPOINT=storage.database.apply=eio@1-2"}

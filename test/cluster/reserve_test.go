@@ -36,7 +36,7 @@ func TestJobsSpareTheReserve(t *testing.T) {
 		n.Command(password, "account", "add", a+"@"+domain, "--password-stdin")
 	}
 	for name, bytes := range map[string]string{"small": "100", "large": "5000000"} {
-		n.Command("", "database", "add", name)
+		n.Command("", "database", "add", name, "--dialect", "auto")
 		n.Command("", "sql", "-d", name, "-c",
 			"CREATE TABLE t (a); INSERT INTO t VALUES (randomblob("+bytes+"))")
 	}

@@ -83,8 +83,8 @@ func TestRestoreByIdentity(t *testing.T) {
 	n, to := harness.NewOffice(t, ann, bob), t.TempDir()
 	n.Mail(harness.Stranger, "private", ann)
 	n.Mail(harness.Stranger, "bobs", bob)
-	n.Run("database add diary --owner " + ann)
-	n.Run("database add shop --owner " + bob)
+	n.Run("database add --dialect auto diary --owner " + ann)
+	n.Run("database add --dialect auto shop --owner " + bob)
 	n.BackUp(to)
 	restore := "restore " + to
 

@@ -19,7 +19,7 @@ func TestRestartedNodeKeepsItsHistory(t *testing.T) {
 			return err == nil
 		})
 	}
-	keeper.Run("database add shop")
+	keeper.Run("database add --dialect auto shop")
 	write(keeper, "CREATE TABLE IF NOT EXISTS t (x text)")
 
 	putBack.Stop()

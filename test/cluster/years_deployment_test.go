@@ -140,7 +140,7 @@ func (s *deployment) configure(receiver string) {
 		"route set",
 		"account add " + ann + " --password-stdin",
 		"alias add away@" + domain + " x@far.example",
-		"database add shop",
+		"database add --dialect auto shop",
 		"database outbox shop --send-from " + ann,
 		"webhook add " + ann + " crm " + receiver + " --event mail.received",
 	} {

@@ -29,7 +29,7 @@ func TestDatabaseGrowsPastLockBytePage(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprintf("%d nodes", size), func(t *testing.T) {
 			c := harness.NewCluster(t, size, "ann")
-			c.Nodes[0].Command("", "database", "add", "shop")
+			c.Nodes[0].Command("", "database", "add", "shop", "--dialect", "auto")
 			c.Nodes[0].MustSQL("CREATE TABLE t (a)")
 			c.Settle()
 			c.Restart(c.Nodes, func(n *harness.Node) { growDatabase(n, pages) })

@@ -11,7 +11,7 @@ func storeInbox(n *harness.Node) {
 	const account, alias = "returns@" + domain, "refunds@" + domain
 	n.Command(password, "account", "add", account, "--password-stdin")
 	n.Command("", "alias", "add", alias, account)
-	n.Command("", "database", "add", "refunds", "--owner", account)
+	n.Command("", "database", "add", "refunds", "--dialect", "auto", "--owner", account)
 	n.Command("", "database", "inbox", "refunds", alias)
 	n.MustReceive("lena@elsewhere.example", "refunds+1@"+domain, "wanted", "")
 	n.Command("", "spam", "policy", account, "--junk", "0.5", "--reject", "1")

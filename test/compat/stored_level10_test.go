@@ -19,7 +19,7 @@ func storedJMAP(n *harness.Node) *jmaptest.Client {
 func storeLevel10(n *harness.Node) {
 	n.Command(password, "account", "add", storedDesk, "--password-stdin")
 	storeJMAP(storedJMAP(n))
-	n.Command("", "database", "add", "desk", "--owner", storedDesk)
+	n.Command("", "database", "add", "desk", "--dialect", "auto", "--owner", storedDesk)
 	n.Command("", "database", "outbox", "desk", "--send-from", storedDesk)
 	n.Command("", "database", "inbox", "desk", storedDesk)
 	n.Command("", "sql", "-d", "desk", "-c", "INSERT INTO mail_outbox (recipient, subject, text) VALUES ('"+storedDesk+"', 'Kept', '')")

@@ -7,7 +7,7 @@ const storedShop = "stools@" + domain
 // storeOutbox leaves a held row of another database, and a paused webhook without attachments.
 func storeOutbox(n *harness.Node) {
 	n.Command(password, "account", "add", storedShop, "--password-stdin")
-	n.Command("", "database", "add", "stools", "--owner", storedShop)
+	n.Command("", "database", "add", "stools", "--dialect", "auto", "--owner", storedShop)
 	n.Command("", "database", "outbox", "stools", "--send-from", storedShop)
 	n.Command("", "sql", "-d", "stools", "-c", `INSERT INTO mail_outbox (recipient, subject, text, send_at, origin_database)
 		VALUES ('a@example.net', 'Own', '', '2999-01-01', NULL), ('a@example.net', 'Copied', '', NULL, 'elsewhere')`)

@@ -7,7 +7,7 @@ func storeStaff(n *harness.Node) {
 	o := harness.Office{Node: n}
 	o.Run("account add leaver@" + domain + " --password-stdin")
 	o.Run("account add heir@" + domain + " --password-stdin")
-	o.Run("database add legacy --owner leaver@" + domain)
+	o.Run("database add --dialect auto legacy --owner leaver@" + domain)
 	o.Run("account offboard leaver@" + domain + " heir@" + domain)
 }
 

@@ -218,9 +218,9 @@ func findLevel6(n *harness.Node) {
 // storeState fills a node and packs what is left when it is killed.
 func storeState(t *testing.T, file string) {
 	n := harness.NewNode(t, "ann")
-	n.Command("", "database", "add", "shop")
+	n.Command("", "database", "add", "shop", "--dialect", "auto")
 	n.MustSQL("CREATE TABLE t (a)", "INSERT INTO t VALUES (1)")
-	n.Command("", "database", "add", "broken")
+	n.Command("", "database", "add", "broken", "--dialect", "auto")
 	n.Command("", "sql", "-d", "broken", "-c", "CREATE TABLE t (a)")
 	n.Stop()
 	n.Env = []string{"TRIVET_FAILPOINT=storage.database.apply=eio@1-2"}

@@ -76,7 +76,7 @@ func TestUpgradeCheck(t *testing.T) {
 	t.Parallel()
 	n := harness.NewNode(t, "ann")
 	harness.SendAll(t, n.At("smtp"), 1, harness.MailsTo("ann", 3, 1000))
-	n.Command("", "database", "add", "shop")
+	n.Command("", "database", "add", "shop", "--dialect", "auto")
 	out := string(n.Command("", "upgrade", "--check", n.Program()))
 	if !strings.Contains(out, `"messages":3,`) || !strings.Contains(out, `"databases":1,`) {
 		t.Errorf("it finds %s", out)

@@ -50,7 +50,7 @@ func TestStartOpensNoDatabases(t *testing.T) {
 	t.Parallel()
 	n := harness.NewNode(t)
 	for i := range 10 {
-		n.Command("", "database", "add", fmt.Sprintf("d%d", i))
+		n.Command("", "database", "add", fmt.Sprintf("d%d", i), "--dialect", "auto")
 	}
 	n.Stop()
 	if names := opened(n); len(names) > 0 {

@@ -81,7 +81,7 @@ func runLogic(c *harness.Cluster, file, database string, n *harness.Node, most i
 		c.T.Errorf("%s: %v", file, err)
 		return count
 	}
-	if _, err := c.Nodes[0].Try("", "database", "add", database); err != nil {
+	if _, err := c.Nodes[0].Try("", "database", "add", database, "--dialect", "auto"); err != nil {
 		return fail(err)
 	}
 	conn, err := n.ConnectWhenThere(database)

@@ -265,7 +265,7 @@ func outboxRights(d harness.MailDB) {
 	alias.Receive("ann@far.example", "invoice", "\nx")
 	d.Yields("SELECT subject FROM mail_inbox", "invoice")
 
-	d.Command("", "database", "add", "shared")
+	d.Command("", "database", "add", "shared", "--dialect", "auto")
 	d.Command("", "database", "grant", "shared", d.Address, "own")
 	owner.Showing(200, d.Address, "/sql/shared/mail", "do", "inbox", "addresses", d.Address)
 	d.Command("", "database", "grant", "shared", d.Address, "write")

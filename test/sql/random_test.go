@@ -90,7 +90,7 @@ type randomSQL struct {
 
 func newRandomSQL(rt *rapid.T, c *harness.Cluster, database string) *randomSQL {
 	r := &randomSQL{rt: rt, c: c, database: database}
-	if _, err := c.Nodes[0].Try("", "database", "add", database); err != nil {
+	if _, err := c.Nodes[0].Try("", "database", "add", database, "--dialect", "auto"); err != nil {
 		rt.Fatal(err)
 	}
 	for _, n := range c.Nodes {

@@ -110,7 +110,7 @@ func readsBack(n *harness.Node, name string, tables map[string]string) {
 	}
 	query := `SELECT name, rtrim(sql, char(10)) FROM sqlite_schema
 		WHERE sql IS NOT NULL AND name <> 'sqlite_sequence' ORDER BY name;`
-	n.Command("", "database", "add", name)
+	n.Command("", "database", "add", name, "--dialect", "auto")
 	for table, script := range tables {
 		sql(name, script+";")
 		query += "SELECT * FROM " + table + ";"
@@ -128,7 +128,7 @@ func readsBack(n *harness.Node, name string, tables map[string]string) {
 	for _, format := range []string{"sqlite", "sql"} {
 		copy, file := name+"_"+format, filepath.Join(files, "export."+format)
 		n.Command("", "database", "export", name, file)
-		n.Command("", "database", "add", copy)
+		n.Command("", "database", "add", copy, "--dialect", "auto")
 		n.Command("", "database", "import", copy, file)
 		compare(copy)
 	}

@@ -13,7 +13,7 @@ import (
 func TestDatabaseComesBackFromABackup(t *testing.T) {
 	t.Parallel()
 	n, backups := harness.NewNode(t), t.TempDir()
-	n.Command("", "database", "add", "shop")
+	n.Command("", "database", "add", "shop", "--dialect", "auto")
 	n.Command("", "sql", "-d", "shop", "-c", `CREATE VIRTUAL TABLE v USING vec0(e float[2]);
 		INSERT INTO v (rowid, e) VALUES (11, '[0,0]'), (77, '[5,5]')`)
 	n.BackUp(backups)

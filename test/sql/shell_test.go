@@ -11,8 +11,8 @@ import (
 func TestShellLeadsANewcomerOn(t *testing.T) {
 	t.Parallel()
 	n := harness.NewOffice(t)
-	n.Run("database add shop")
-	n.Run("database add club")
+	n.Run("database add --dialect auto shop")
+	n.Run("database add --dialect auto club")
 	n.Refuses("sql -c VALUES(1)", "(club, shop, mail)")
 
 	// The last line would be an error, if \q were taken as a part of the unfinished statement.

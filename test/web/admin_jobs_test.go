@@ -42,10 +42,10 @@ func TestPagesCheckWhatCommandsCheck(t *testing.T) {
 func TestPagesBringBackWhatWasLost(t *testing.T) {
 	t.Parallel()
 	n := harness.NewNode(t, "ann")
-	n.Command("", "database", "add", "shop", "--owner", "admin@"+domain)
+	n.Command("", "database", "add", "shop", "--dialect", "auto", "--owner", "admin@"+domain)
 	n.MustSQL("CREATE TABLE sold (n INTEGER PRIMARY KEY)")
 	n.MustSQL("INSERT INTO sold VALUES (1), (2)")
-	n.Command("", "database", "add", "full", "--owner", "admin@"+domain)
+	n.Command("", "database", "add", "full", "--dialect", "auto", "--owner", "admin@"+domain)
 	n.Command("", "sql", "-d", "full", "-c", "CREATE TABLE t (x); INSERT INTO t VALUES (zeroblob(100000))")
 	n.Command("", "database", "quota", "full", "--size", "20000")
 	harness.SendAll(t, n.At("smtp"), 1, harness.MailsTo("ann", 3, 1000))

@@ -125,7 +125,7 @@ func TestAssistantCredentials(t *testing.T) {
 	t.Parallel()
 	const ann, page = harness.OAuthAnn, "/account/assistants"
 	n := newOAuthNode(t)
-	shop := n.Value(n.Run("database add shop --owner bob@b.example"), "id")
+	shop := n.Value(n.Run("database add --dialect auto shop --owner bob@b.example"), "id")
 	native := n.OAuthApp(ann, "")
 	hosted := native
 	hosted.Redirect = "https://helper.example/back"

@@ -169,7 +169,7 @@ func TestBrowserToastLeavesSaveFree(t *testing.T) {
 func TestBrowserParameterMayBeNamedLikeAProperty(t *testing.T) {
 	t.Parallel()
 	n, b := newAdminBrowser(t, "/admin")
-	n.Command("", "database", "add", "shop", "--owner", "admin@"+domain)
+	n.Command("", "database", "add", "shop", "--dialect", "auto", "--owner", "admin@"+domain)
 	b.Open("/sql/shop?sql=" + url.QueryEscape("SELECT :method || :elements"))
 	b.Do("run", chromedp.SendKeys("#ask [name=method]", "credit"), chromedp.SendKeys("#ask [name=elements]", "card"), browser.Click("#ask .primary"))
 	b.Text("creditcard")
@@ -178,7 +178,7 @@ func TestBrowserParameterMayBeNamedLikeAProperty(t *testing.T) {
 
 func newTableEditor(t *testing.T) (*harness.Node, *browser.Browser) {
 	n, b := newAdminBrowser(t, "/admin")
-	n.Command("", "database", "add", "shop", "--owner", "admin@"+domain)
+	n.Command("", "database", "add", "shop", "--dialect", "auto", "--owner", "admin@"+domain)
 	n.Command("", "sql", "-d", "shop", "-c", "CREATE TABLE t (id integer PRIMARY KEY, a text, b text); INSERT INTO t VALUES (1, 'a', 'b'), (2, 'c', 'd')")
 	b.SlowLink()
 	b.Open("/sql/shop?_write=1&sql=" + url.QueryEscape("SELECT * FROM t"))

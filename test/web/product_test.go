@@ -19,7 +19,7 @@ import (
 func productBrowser(t *testing.T, who string) (harness.Office, *browser.Browser) {
 	n, _ := harness.NewTLSNode(t, "--resolver", "off")
 	n.Command(password, "account", "add", "bob@"+domain, "--password-stdin")
-	n.Command("", "database", "add", "shop")
+	n.Command("", "database", "add", "shop", "--dialect", "auto")
 	b := browser.New(t, n)
 	b.Open("/account")
 	b.LogIn(who+"@"+domain, password)

@@ -47,7 +47,7 @@ func TestRebuildKeepsRowsOfOtherTables(t *testing.T) {
 				"Ann", "[[2]]"},
 			{off + "DROP TABLE member", "FOREIGN KEY constraint failed", "[[2]]"},
 			{"PRAGMA foreign_keys=OFF", "would have no effect", "[[2]]"},
-			{"DROP TABLE member", `"warning":"DROP TABLE \"member\" cascaded: 2 rows`, "[[0]]"},
+			{"DROP TABLE member", `DROP TABLE \"member\" would cascade: 2 rows`, "[[2]]"},
 		} {
 			f.script(path, "DROP TABLE IF EXISTS payment; DROP TABLE IF EXISTS member;"+club)
 			if got := f.script(path, c.script); !strings.Contains(got, c.answer) {
@@ -100,7 +100,12 @@ func TestNothingOfARequestIsDroppedSilently(t *testing.T) {
 }
 
 func TestConsoleWarnsBeforeADropCascades(t *testing.T) {
-	c := newConsoleFixture(t).as("ann")
-	page := c.post("/sql/shop", 200, "sql", club+"; DROP TABLE member")
+	f := newConsoleFixture(t)
+	if _, err := f.store.CreateDatabaseIn(t.Context(), "sqlite", "club", "ann@example.org", 0); err != nil {
+		t.Fatal(err)
+	}
+
+	c := f.as("ann")
+	page := c.post("/sql/club", 200, "sql", club+"; DROP TABLE member")
 	c.has(page, `cascaded: 2 rows deleted in table "payment"`, "Nothing is changed yet")
 }

@@ -72,6 +72,10 @@ func Run(ctx context.Context, db Database, to string, dry bool) (_ Report, err e
 		return rows.Data, err
 	}))
 	switch {
+	case c.schema.IsPostgreSQL() && c.dialectIsOpen():
+		for _, sql := range dialect.Settle(to) {
+			c.exec(storage.SQLStatement{SQL: sql})
+		}
 	case c.schema.IsPostgreSQL():
 		return Report{}, pgsql.Unsupported("converting a database of the dialect postgresql",
 			"export its tables as CSV, and import them into a new database")
@@ -90,6 +94,14 @@ func Run(ctx context.Context, db Database, to string, dry bool) (_ Report, err e
 func (c *conversion) exec(in storage.SQLStatement) {
 	_, _, err := c.Session.Run(c.ctx, in, &storage.SQLRows{})
 	pgsql.Abort(err)
+}
+
+// dialectIsOpen reports whether the database is empty, and has the default dialect only because nobody named one.
+func (c *conversion) dialectIsOpen() bool {
+	var rows storage.SQLRows
+	_, _, err := c.Session.Run(c.ctx, storage.SQLStatement{SQL: dialect.OpenQuery}, &rows)
+	pgsql.Abort(err)
+	return len(rows.Data) > 0
 }
 
 // declare records the dialect.

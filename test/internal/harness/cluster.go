@@ -264,7 +264,7 @@ func (c *Cluster) Restart(nodes []*Node, meanwhile func(*Node)) {
 // CreateDatabase makes a database, and waits until each node has it.
 func (c *Cluster) CreateDatabase(name string) {
 	c.T.Helper()
-	c.Nodes[0].Command("", "database", "add", name)
+	c.Nodes[0].Command("", "database", "add", name, "--dialect", "auto")
 	c.Settle()
 }
 

@@ -90,7 +90,7 @@ func (n *Node) MustSQL(statements ...string) (rows [][]any) {
 // MakeShop makes a database with something in it.
 func (n *Node) MakeShop() {
 	n.T.Helper()
-	n.Command("", "database", "add", "shop", "--owner", "admin@"+Domain)
+	n.Command("", "database", "add", "shop", "--dialect", "auto", "--owner", "admin@"+Domain)
 	for _, sql := range []string{"CREATE TABLE maker (id INTEGER PRIMARY KEY, name TEXT)", "CREATE TABLE item (id INTEGER PRIMARY KEY, maker INTEGER REFERENCES maker, name TEXT, price REAL)",
 		"INSERT INTO maker VALUES (1, 'Acme'), (2, 'Bolt & Sons')",
 		"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 120) INSERT INTO item SELECT i, 1 + i % 3 / 2, 'thing ' || i, i * 1.5 FROM n"} {
