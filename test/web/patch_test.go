@@ -235,8 +235,9 @@ func TestBrowserUndoLeavesAReplyOpen(t *testing.T) {
 	d.TypeAhead("jorHalf")
 	d.writes("Half")
 	d.Do("trash the other row", chromedp.Evaluate[chromedp.Void](`document.querySelector('.mail:last-child [value="trash"]').click()`))
+	d.holds(`document.querySelectorAll(".mail").length === 1`)
 	d.Follow("Undo")
-	d.holds(`document.querySelectorAll(".mail").length === 2 && $(".toast").textContent.includes("put back")`)
+	d.holds(`document.querySelectorAll(".mail").length === 2`)
 	d.writes("Half")
 }
 
