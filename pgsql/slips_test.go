@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"trivet/internal/pgsql/slip"
 	"trivet/internal/testkit/postgres"
 	"trivet/internal/testkit/seeds"
 	"trivet/internal/testkit/sqlgen"
@@ -23,7 +23,7 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// harmlessSlips are the kinds of statements that only PostgreSQL refuses, and that need no warning.
+// harmlessSlips are the kinds of statements that only PostgreSQL refuses, and that may run.
 var harmlessSlips = []struct {
 	reason  string
 	refusal string // matches PostgreSQL's SQLSTATE and message
@@ -49,9 +49,9 @@ var harmlessSlips = []struct {
 	{"the rows differ, by sequences that have advanced or by the order of writes in WITH", `23505`, ``},
 }
 
-// TestSlipsBesidePostgreSQL damages the recorded statements. Trivet must refuse or warn of each that
-// PostgreSQL refuses, and must not take for a slip what PostgreSQL accepts. TRIVET_SLIPS sets their
-// number, and spreads them over all scripts.
+// TestSlipsBesidePostgreSQL damages the recorded statements. Trivet must refuse each that PostgreSQL refuses,
+// and must not take for a slip what PostgreSQL accepts. TRIVET_SLIPS sets their number, and spreads them over all
+// scripts.
 func TestSlipsBesidePostgreSQL(t *testing.T) {
 	t.Parallel()
 	peer := postgres.Start(t).Address
@@ -69,8 +69,8 @@ func TestSlipsBesidePostgreSQL(t *testing.T) {
 
 	var total slipCounts
 	t.Cleanup(func() {
-		t.Logf("%d damaged statements; PostgreSQL refuses %d; of those Trivet warns of %d, and %d are harmless",
-			total.damaged.Load(), total.refused.Load(), total.warned.Load(), total.harmless.Load())
+		t.Logf("%d damaged statements; PostgreSQL refuses %d; of those %d run in Trivet, and are harmless; %d slips have another SQLSTATE",
+			total.damaged.Load(), total.refused.Load(), total.harmless.Load(), total.otherState.Load())
 	})
 
 	for i, path := range paths {
@@ -78,7 +78,7 @@ func TestSlipsBesidePostgreSQL(t *testing.T) {
 			t.Parallel()
 			database := fmt.Sprint("slips", i)
 			ask(t, connect(t, peer), "CREATE DATABASE "+database)
-			c := slipComparison{t, &total, listen(t, peer+" dbname="+database), listen(t, startTrivetIn(t, "postgresql"))}
+			c := slipComparison{t, &total, connect(t, peer+" dbname="+database), connectForSlips(t, startTrivetIn(t, "postgresql"))}
 
 			// Some statements cannot be compared, so the others get more than their share.
 			c.runScript(path, uint64(i), 1.5*float64(wanted)/float64(statements))
@@ -86,19 +86,20 @@ func TestSlipsBesidePostgreSQL(t *testing.T) {
 	}
 }
 
-type slipCounts struct{ damaged, refused, warned, harmless atomic.Int64 }
+type slipCounts struct{ damaged, refused, harmless, otherState atomic.Int64 }
 
 type slipComparison struct {
-	t            *testing.T
-	total        *slipCounts
-	peer, trivet *warnedConn
+	t      *testing.T
+	total  *slipCounts
+	peer   *pgconn.PgConn
+	trivet *slipConn
 }
 
 // A slipOutcome has the answers of both systems to a statement.
 type slipOutcome struct {
 	sql          string
 	peer, trivet sqlscript.Answer
-	warnings     []string // Trivet's
+	isSlip       bool // Trivet has refused it for a slip
 }
 
 // outlastsRollback has the verbs of the statements that cannot be tried in a transaction.
@@ -116,18 +117,19 @@ func (c slipComparison) runScript(path string, stream uint64, perStatement float
 			outcomes = append(outcomes, c.try(&sqlscript.Statement{SQL: sqlgen.Damage(r, s.SQL), Params: s.Params}))
 		}
 
-		whole := slipOutcome{sql: s.SQL}
-		whole.peer, _ = c.peer.run(s)
-		whole.trivet, whole.warnings = c.trivet.run(s)
+		whole := slipOutcome{sql: s.SQL, peer: s.Run(c.peer)}
+		whole.trivet, whole.isSlip = c.trivet.run(s)
 		if isChange := changeVerbs.Has(syntax.Verb(s.SQL)); isChange && s.Refused+s.Differs == "" && whole.peer.State() != whole.trivet.State() {
 			c.t.Logf("the rows differ from line %d on, as after sequences have advanced differently: got %s, want %s", s.Line, whole.trivet, whole.peer)
 			return
+		}
+		if whole.peer.State() == "" {
+			c.judge(whole, whole)
 		}
 		if whole.peer.State() != "" || whole.trivet.State() != "" {
 			continue
 		}
 
-		c.judge(whole, whole)
 		for _, o := range outcomes {
 			c.total.damaged.Add(1)
 			c.judge(o, whole)
@@ -135,20 +137,24 @@ func (c slipComparison) runScript(path string, stream uint64, perStatement float
 	}
 }
 
+// incomparable matches the errors that do not judge a statement: a recursion has lost its end, the test's own
+// transaction is in the way, or the peer lacks a role. Trivet takes any role in OWNER TO, as dumps need.
+var incomparable = regexp.MustCompile(`^ERROR (57014|25001|42704 role )`)
+
 // try runs a statement in both systems, and rolls it back.
 func (c slipComparison) try(s *sqlscript.Statement) (o slipOutcome) {
 	const begin = "BEGIN; SET LOCAL statement_timeout = '2s'; SET LOCAL client_min_messages = warning"
 	o.sql = s.SQL
 
-	ask(c.t, c.peer.PgConn, begin)
-	o.peer, _ = c.peer.run(s)
-	ask(c.t, c.peer.PgConn, "ROLLBACK")
-	if o.peer.State() == "57014" { // a recursion has lost its end
+	ask(c.t, c.peer, begin)
+	o.peer = s.Run(c.peer)
+	ask(c.t, c.peer, "ROLLBACK")
+	if incomparable.MatchString(o.peer.Outcome) {
 		return slipOutcome{}
 	}
 
 	ask(c.t, c.trivet.PgConn, begin)
-	o.trivet, o.warnings = c.trivet.run(s)
+	o.trivet, o.isSlip = c.trivet.run(s)
 	if o.trivet.State() == "XX000" || c.trivet.IsClosed() {
 		c.t.Fatalf("%s\ngot the crash %s", s.SQL, o.trivet)
 	}
@@ -162,23 +168,22 @@ var hasBody = regexp.MustCompile(`(?i)^DO |plpgsql`)
 // judge checks an outcome. whole is that of the statement without its slip.
 func (c slipComparison) judge(o, whole slipOutcome) {
 	if o.peer.State() == "" {
-		for _, w := range o.warnings {
-			if strings.Contains(w, "PostgreSQL refuses") && (o.sql == whole.sql || !hasBody.MatchString(o.sql)) {
-				c.t.Errorf("%s\nPostgreSQL accepts this, but Trivet warns: %s", strings.TrimSpace(o.sql), w)
-			}
+		if o.isSlip && (o.sql == whole.sql || !hasBody.MatchString(o.sql)) {
+			c.t.Errorf("%s\nPostgreSQL accepts this, but got %s", strings.TrimSpace(o.sql), o.trivet)
 		}
 		return
 	}
 
 	c.total.refused.Add(1)
 	switch {
-	case o.trivet.State() != "", !touchesRows(o):
-	case slices.ContainsFunc(o.warnings, func(w string) bool { return !slices.Contains(whole.warnings, w) }):
-		c.total.warned.Add(1)
+	case o.isSlip && o.trivet.State() != o.peer.State():
+		c.total.otherState.Add(1)
+		c.t.Logf("%s\nPostgreSQL gives %s, and Trivet %s", strings.TrimSpace(o.sql), o.peer.Outcome, o.trivet.Outcome)
+	case o.trivet.State() != "":
 	case isHarmless(o):
 		c.total.harmless.Add(1)
 	default:
-		c.t.Errorf("%s\ngot no error and no warning for %q; PostgreSQL: %s",
+		c.t.Errorf("%s\ngot no error for %q; PostgreSQL: %s",
 			strings.TrimSpace(o.sql), aroundSlip(o.sql, whole.sql), o.peer.Outcome)
 	}
 }
@@ -192,14 +197,6 @@ func aroundSlip(damaged, whole string) string {
 	return damaged[max(at-25, 0):at] + "»" + strings.TrimSpace(damaged[at:min(at+25, len(damaged))])
 }
 
-var rowVerbs = syntax.NewKeywords("SELECT INSERT UPDATE DELETE MERGE CALL DO TRUNCATE REFRESH")
-
-// touchesRows reports whether a statement changes rows, returns them, or defines a view of them.
-func touchesRows(o slipOutcome) bool {
-	tag := o.trivet.Outcome
-	return o.trivet.Columns != nil || rowVerbs.Has(syntax.Verb(tag)) || strings.HasPrefix(tag, "CREATE") && strings.HasSuffix(tag, "VIEW")
-}
-
 func isHarmless(o slipOutcome) bool {
 	for _, kind := range harmlessSlips {
 		if regexp.MustCompile(kind.refusal).MatchString(o.peer.Outcome) && regexp.MustCompile("(?s)"+kind.sql).MatchString(o.sql) {
@@ -209,19 +206,18 @@ func isHarmless(o slipOutcome) bool {
 	return false
 }
 
-// warnedConn is a connection that keeps its warnings.
-type warnedConn struct {
+// slipConn is a connection that knows whether its last error was that for a slip.
+type slipConn struct {
 	*pgconn.PgConn
-	warnings []string
+	isSlip bool
 }
 
-func listen(t *testing.T, address string) *warnedConn {
-	c := &warnedConn{}
+func connectForSlips(t *testing.T, address string) *slipConn {
+	c := &slipConn{}
 	config := pgsql.Must(pgconn.ParseConfig(address))
-	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
-		if n.Severity == "WARNING" {
-			c.warnings = append(c.warnings, n.Message)
-		}
+	config.OnPgError = func(_ *pgconn.PgConn, e *pgconn.PgError) bool {
+		c.isSlip = e.Detail == slip.Detail
+		return e.Severity != "FATAL"
 	}
 
 	c.PgConn = pgsql.Must(pgconn.ConnectConfig(t.Context(), config))
@@ -229,9 +225,8 @@ func listen(t *testing.T, address string) *warnedConn {
 	return c
 }
 
-// run returns the answer to a statement, and its warnings.
-func (c *warnedConn) run(s *sqlscript.Statement) (sqlscript.Answer, []string) {
-	c.warnings = nil
-	answer := s.Run(c.PgConn)
-	return answer, slices.Clone(c.warnings)
+func (c *slipConn) run(s *sqlscript.Statement) (a sqlscript.Answer, isSlip bool) {
+	c.isSlip = false
+	a = s.Run(c.PgConn)
+	return a, c.isSlip
 }

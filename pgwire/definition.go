@@ -33,6 +33,7 @@ type migration struct {
 	maxChange       int64 // see [storage.SQLStatement.MaxChange]
 	ownsTransaction bool  // the migration began the transaction itself
 	wrote           bool  // a step has changed something
+	allowsSlips     bool  // see [bind.Env.AllowsSlips]
 	large           bool  // it does not fit in one transaction
 	silent          bool  // it is being repeated, so the client has had its notices
 }
@@ -58,7 +59,8 @@ func (h *history) note(in storage.SQLStatement, kind database.StatementKind) {
 // migrate runs a statement that changes the schema, and returns its command tag.
 // If the change is too large for one transaction, it runs again in parts. That may restart the
 // transaction, so each statement is kept in its [history].
-func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) (tag string, err error) {
+func (e *executor) migrate(stmt *statement, args []storage.SQLValue) (tag string, err error) {
+	tree := stmt.tree
 	e.refreshSchema() // refresh now, since the statement may have no step that detects a stale schema
 	if err := e.session.checkDates(tree); err != nil {
 		return "", err
@@ -70,7 +72,7 @@ func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) (tag stri
 		before = history{}
 	}
 
-	m := &migration{executor: e, tree: tree, args: args, seed: rand.Uint64()}
+	m := &migration{executor: e, tree: tree, args: args, allowsSlips: stmt.allowsSlips, seed: rand.Uint64()}
 	if m.repeatable(before) && m.sparesWriters() {
 		m.maxChange = e.session.server.partsFrom
 	}
@@ -376,7 +378,8 @@ func (m *migration) Notice(state, message string) {
 
 // Env implements [pgddl.Session].
 func (m *migration) Env() bind.Env {
-	env := bind.Env{Dialect: m.dialect(), Zone: m.Zone(), Constants: m.session.constants, System: m.catalog}
+	env := bind.Env{Dialect: m.dialect(), Zone: m.Zone(), Constants: m.session.constants, System: m.catalog,
+		AllowsSlips: m.allowsSlips}
 	if m.tree.Root.(*syntax.Definition).Verb != "REFRESH" { // which runs a stored query
 		env.Mail = m.mailViews()
 	}

@@ -159,7 +159,7 @@ func (e *executor) attempt(stmt *statement, args []storage.SQLValue, out *result
 	case d != nil && d.Verb == "DO" && d.Routine:
 		return d.Verb, e.doBlock(stmt.tree)
 	case d != nil:
-		return e.migrate(stmt.tree, args)
+		return e.migrate(stmt, args)
 	case stmt.Analyzes != "":
 		return e.explainAnalyze(stmt, args, out)
 	case stmt.System:

@@ -23,7 +23,6 @@ type portal struct {
 	formats []int16
 	rows    *heldRows // rows beyond Execute's limit
 	tag     string
-	sent    int // the number of values in Bind
 	started bool
 	stored  bool // it is a write, and was committed when it started
 }
@@ -128,7 +127,11 @@ func (s *session) bind(m *pgproto3.Bind) error {
 // newPortal decodes the parameters of a Bind. It does not add the portal to the session, so the lookahead
 // can call it early.
 func (s *session) newPortal(stmt *statement, m *pgproto3.Bind) (p *portal, err error) {
-	p = &portal{stmt: stmt, columns: stmt.columns, formats: slices.Clone(m.ResultFormatCodes), sent: len(m.Parameters)}
+	if err := s.checkArguments("08P01", len(m.Parameters), max(len(stmt.params), len(stmt.declaredParams))); err != nil {
+		return nil, err
+	}
+
+	p = &portal{stmt: stmt, columns: stmt.columns, formats: slices.Clone(m.ResultFormatCodes)}
 	p.args = make([]storage.SQLValue, min(len(m.Parameters), len(stmt.params)))
 	for i := range p.args {
 		format := formatOf(m.ParameterFormatCodes, i)
@@ -235,7 +238,6 @@ func (s *session) execute(ctx context.Context, m *pgproto3.Execute, next pgproto
 			out.overflow = p.rows
 		}
 
-		s.checkArguments(p.sent, len(p.args))
 		s.executorFor(ctx).lookAtPipeline(p.stmt, next)
 		p.tag, err = s.run(ctx, p.stmt, p.args, out)
 		p.columns = out.columns

@@ -14,7 +14,6 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/pgsql/dialect"
-	"trivet/internal/pgsql/slip"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
@@ -29,8 +28,7 @@ type local struct {
 	session  *session
 	auto     bool // the database has that dialect
 	opened   bool
-	warnings []string     // of the running statement
-	listener func(string) // its [slip.Listener], or nil
+	warnings []string // of the running statement
 }
 
 // Translate wraps the session of a database with the dialect postgresql in one that takes
@@ -68,9 +66,6 @@ func (l *local) receive(m pgproto3.BackendMessage) {
 	const most = 100
 	if notice, ok := m.(*pgproto3.NoticeResponse); ok && notice.Severity == "WARNING" && len(l.warnings) < most {
 		l.warnings = append(l.warnings, notice.Message)
-		if l.listener != nil {
-			l.listener(strings.Join(l.warnings, "; "))
-		}
 	}
 }
 
@@ -124,7 +119,6 @@ func (l *local) Describe(ctx context.Context, sql string) (d storage.SQLDescript
 func (l *local) Run(
 	ctx context.Context, in storage.SQLStatement, to storage.SQLSink,
 ) (out storage.SQLOutcome, rest string, err error) {
-	l.listener = slip.Listener(ctx)
 	stmt, text, rest, err := l.first(ctx, in.SQL)
 	switch {
 	case err != nil, stmt.Verb == "":
@@ -143,7 +137,6 @@ func (l *local) Run(
 	out.Text = in.SQL[:len(in.SQL)-len(rest)]
 	out.Warning = strings.Join(l.warnings, "; ")
 	l.warnings = nil
-	l.listener = nil
 	return out, rest, localError(err, text)
 }
 
@@ -166,7 +159,9 @@ func (l *local) run(
 	}
 
 	if in.Alone && len(text.Names) == 0 {
-		l.session.checkArguments(len(in.Args), text.Positional)
+		if err := l.session.checkArguments("08P01", len(in.Args), text.Positional); err != nil {
+			return out, err
+		}
 	}
 
 	rows := &localRows{session: l.session, to: to}

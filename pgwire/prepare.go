@@ -83,9 +83,11 @@ func (s *session) expand(stmt *statement) (*statement, error) {
 		return nil, err
 	}
 
-	s.checkArguments(len(call.Args), max(len(stmt.params), int(stmt.listedParams)))
-	if tree.Slips != nil {
-		s.notice("01000", slip.Warning(tree.Slips))
+	if err := slip.Refuse(tree); err != nil {
+		return nil, err
+	}
+	if err := s.checkArguments("42601", len(call.Args), max(len(stmt.params), int(stmt.listedParams))); err != nil {
+		return nil, err
 	}
 
 	args, with := s.argumentsFor(stmt, tree, call)

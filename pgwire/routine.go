@@ -75,7 +75,7 @@ func (e *executor) doBlock(tree *syntax.Tree) (err error) {
 	for !c.Done() || body.Kind == syntax.End {
 		if !c.Accept("LANGUAGE") {
 			if body.Kind != syntax.End && c.Peek(0).Kind == syntax.String {
-				e.session.warnOfSlip("DO has several bodies, and runs only the last; omit the others")
+				pgsql.Abort(e.session.refuseSlip("42601", "DO has several bodies", "write each in a DO of its own"))
 			}
 			body = c.Peek(0)
 			c.Text()
@@ -156,6 +156,7 @@ func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error
 		stmt = p.e.session.newStatement(in.Text)
 		stmt.declaredParams = in.Params
 		stmt.params = in.Params
+		stmt.allowsSlips = in.AllowsSlips
 		in.Prepared = stmt
 	}
 	if !strings.Contains(in.Text, "$") {

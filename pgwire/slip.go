@@ -9,20 +9,23 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// This file warns of what PostgreSQL refuses outside the grammar of queries. See [syntax.Slip].
+// This file refuses what PostgreSQL refuses outside the grammar of queries. See [syntax.Slip].
 
-// warnOfSlip sends a warning in a postgresql database.
-func (s *session) warnOfSlip(format string, args ...any) {
-	if s.databaseIsPostgreSQL() && !s.untranslated() {
-		s.notice("01000", slip.Refused(fmt.Sprintf(format, args...)))
+// refuseSlip returns the error for a slip in a postgresql database, and nil in others.
+func (s *session) refuseSlip(state, problem, cure string) error {
+	if s.lexicalDialect() != pgsql.PostgreSQL {
+		return nil
 	}
+	return slip.Error(state, problem, cure)
 }
 
-// checkArguments warns of values for which a statement has no parameter, as when its WHERE was forgotten.
-func (s *session) checkArguments(given, wanted int) {
-	if given > wanted {
-		s.warnOfSlip("the statement has %d parameters, but %d values were sent; the others are ignored", wanted, given)
+// checkArguments refuses values for which a statement has no parameter, as when its WHERE was forgotten.
+func (s *session) checkArguments(state string, given, wanted int) error {
+	if given <= wanted {
+		return nil
 	}
+	return s.refuseSlip(state, fmt.Sprintf("the statement has %d parameters, but %d values were sent", wanted, given),
+		"add the missing parameters to the statement, or omit their values")
 }
 
 // namedVerbs begin the commands that go on with a name, and otherwise are read leniently.
@@ -31,25 +34,32 @@ var namedVerbs = syntax.NewKeywords("SET RESET SHOW")
 // settingPhrases begin those forms of such commands that have a grammar of their own.
 var settingPhrases = syntax.NewKeywords("AUTHORIZATION CATALOG CHARACTERISTICS CONSTRAINTS NAMES ROLE SCHEMA TIME TRANSACTION XML")
 
-// checkSetting warns of a SET, RESET or SHOW that PostgreSQL refuses.
-func (s *session) checkSetting(stmt *statement) {
-	if !namedVerbs.Has(stmt.Verb) || !s.databaseIsPostgreSQL() {
-		return
+// checkSetting refuses a SET, RESET or SHOW that PostgreSQL refuses.
+func (s *session) checkSetting(stmt *statement) error {
+	if !namedVerbs.Has(stmt.Verb) || stmt.allowsSlips {
+		return nil
 	}
 
 	c := &syntax.Cursor{Tokens: stmt.Tokens(), At: 1}
 	for !c.Peek(1).Is(".") && c.AcceptAny("LOCAL", "SESSION") {
 	}
-	if settingPhrases.Has(c.Peek(0).Text) && !c.Peek(1).Is(".") {
-		return
+
+	switch {
+	case c.Sees("NAMES") && c.Peek(1).Kind == syntax.Word && !c.Peek(1).Is("DEFAULT"):
+		return s.refuseSlip("42601", "SET NAMES takes a text", "write the encoding in quotes")
+	case c.Sees("TIME", "ZONE", "-") && c.Peek(3).Kind != syntax.Number:
+		return s.refuseSlip("42601", "only a number can follow the sign of a time zone", "omit the quotes")
+	case settingPhrases.Has(c.Peek(0).Text) && !c.Peek(1).Is("."):
+		return nil
 	}
 
 	switch isNamed := acceptList(c, ".", acceptName); {
 	case stmt.Verb != "SET" && !(isNamed && c.Done()):
-		s.warnOfSlip("%s takes the name of a setting, or ALL; write it without quotes", stmt.Verb)
+		return s.refuseSlip("42601", stmt.Verb+" takes the name of a setting, or ALL", "write one name, without quotes")
 	case stmt.Verb == "SET" && !(isNamed && acceptAssignment(c) && c.Done()):
-		s.warnOfSlip("this SET may not do what you mean; write SET name = value, with commas between several values")
+		return s.refuseSlip("42601", "this SET has no name and value", "write SET name = value, with commas between several values")
 	}
+	return nil
 }
 
 func acceptAssignment(c *syntax.Cursor) bool {

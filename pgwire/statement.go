@@ -31,6 +31,7 @@ const maxAttempts = 20
 // statement is a client's SQL statement.
 type statement struct {
 	continues    bool  // see [storage.SQLStatement.Continues]
+	allowsSlips  bool  // see [bind.Env.AllowsSlips]
 	listedParams int32 // the number of types in its PREPARE
 
 	syntax.Statement
@@ -194,7 +195,7 @@ func (e *executor) translateWith(read func(*statement) (*translation, error), st
 	if err != nil && e.refreshSchema() {
 		t, err = e.read(stmt)
 	}
-	if err == nil && short && len(t.SQL) <= maxTreeText {
+	if err == nil && short && len(t.SQL) <= maxTreeText && !stmt.allowsSlips { // a client may send the same text
 		if e.translations == nil || len(e.translations) >= maxCachedTranslations {
 			e.translations = map[string]*translation{}
 		}
@@ -244,7 +245,7 @@ func (e *executor) read(stmt *statement) (t *translation, err error) {
 	}
 
 	env := bind.Env{Schema: t.schema, Dialect: t.dialect, Zone: t.zone, Constants: e.session.constants,
-		System: e.catalog, Mail: e.mailViews()}
+		System: e.catalog, Mail: e.mailViews(), AllowsSlips: stmt.allowsSlips}
 	plan, err := bind.Statement(t.tree, env, stmt.declaredParams)
 	if err != nil {
 		return nil, err

@@ -37,7 +37,9 @@ func (s *session) runCommand(ctx context.Context, stmt *statement, args []storag
 		}
 	}
 
-	s.checkSetting(stmt)
+	if err := s.checkSetting(stmt); err != nil {
+		return "", err
+	}
 
 	tokens := stmt.Tokens()[1:]
 	switch stmt.Verb {

@@ -80,6 +80,7 @@ func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) 
 
 	for _, r := range routine.Of(s).All() {
 		d.fails(r.Kind()+" "+r.Key(), c.Beside(r.Name).Routine(r))
+		d.nameOpenJoinsInRoutine(r)
 	}
 
 	var failing []string // they keep no results
@@ -95,11 +96,13 @@ func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) 
 
 		switch table.RelKind() {
 		case "v":
+			d.nameOpenJoinsInView(s, "view", table)
 			if !d.compileView(ctx, s, table) {
 				failing = append(failing, "view "+namespace.Label(o.Name))
 			}
 		case "m":
-			if !d.compile(ctx, "materialized view "+o.Name, routine.FromHome(s, table.Source)) {
+			d.nameOpenJoinsInView(s, "materialized view", table)
+			if !d.compile(ctx, "materialized view "+o.Name, routine.FromHome(s, pgddl.ViewSource(s, table))) {
 				failing = append(failing, "materialized view "+namespace.Label(o.Name))
 			}
 		}

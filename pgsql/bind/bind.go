@@ -2,12 +2,10 @@ package bind
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"trivet/internal/pgsql/pgrewrite"
 	"trivet/internal/pgsql/routine"
-	"trivet/internal/pgsql/slip"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
@@ -27,6 +25,8 @@ type Env struct {
 	// Variable, if set, returns the number and the type of the parameter that a name in a function
 	// stands for, or 0. isColumn says whether a column has that name too.
 	Variable func(n *syntax.Name, isColumn bool) (number int, t types.Type)
+	// AllowsSlips is set for text that an earlier release has stored. See [syntax.Slip].
+	AllowsSlips bool
 
 	// onlyLastingEffects lets functions that at most send a notice run any number of times.
 	onlyLastingEffects bool
@@ -174,6 +174,10 @@ func newBinder(tree *syntax.Tree, env Env) *binder {
 // Statement binds a statement other than DDL. given holds the parameter types that the client
 // declared.
 func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err error) {
+	if err := env.refuseSlips(tree); err != nil { // those of the grammar come before any other error
+		return nil, err
+	}
+
 	plan, err = bindStatement(tree, env, given)
 	if isUnsupported(err) {
 		// The number of notices is no reason to refuse a statement, so count only the effects that last.
@@ -181,10 +185,13 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 		plan, err = bindStatement(tree, env, given)
 	}
 
-	if err == nil && tree.Slips != nil {
-		plan.Warning = strings.TrimSuffix(slip.Warning(tree.Slips)+"; "+plan.Warning, "; ")
+	if err != nil {
+		return nil, err
 	}
-	return plan, err
+	if err := env.refuseSlips(tree); err != nil {
+		return nil, err
+	}
+	return plan, nil
 }
 
 func isExplain(n syntax.Node) bool {

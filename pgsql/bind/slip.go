@@ -9,6 +9,7 @@ import (
 	"trivet/internal/pgsql/hint"
 	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/routine"
+	"trivet/internal/pgsql/slip"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -16,11 +17,19 @@ import (
 
 // This file notes the slips that only names and types reveal. See [syntax.Slip].
 
-// slip notes that PostgreSQL refuses a node.
-func (b *binder) slip(n syntax.Node, format string, args ...any) {
+// slip notes that PostgreSQL refuses a node with an SQLSTATE.
+func (b *binder) slip(n syntax.Node, state, problem, cure string) {
 	if b.databaseIsPostgreSQL() {
-		b.tree.AddSlip(syntax.Slip{Span: n.Extent(), Warning: fmt.Sprintf(format, args...)})
+		b.tree.AddSlip(syntax.Slip{Span: n.Extent(), State: state, Problem: problem, Cure: cure})
 	}
+}
+
+// refuseSlips returns the error for the slips that a tree is known to have, unless its text may have them.
+func (env Env) refuseSlips(tree *syntax.Tree) error {
+	if env.AllowsSlips {
+		return nil
+	}
+	return slip.Refuse(tree)
 }
 
 // repeatSlips gives a key the slips of the result that is spelled like it, so that both are repaired alike.
@@ -29,7 +38,8 @@ func (b *binder) repeatSlips(key, result syntax.Node) {
 	for _, s := range b.tree.Slips {
 		span, isInside := moved(s.Span, result, key)
 		if isInside && !slices.ContainsFunc(b.tree.Slips, func(known syntax.Slip) bool { return known.Span == span }) {
-			b.tree.AddSlip(syntax.Slip{Span: span, Warning: s.Warning, Repair: s.Repair})
+			s.Span = span
+			b.tree.AddSlip(s)
 		}
 	}
 }
@@ -45,8 +55,8 @@ func (b *binder) checkSchema(n syntax.Span, parts int) {
 	}
 
 	if name := b.tree.Tokens[at].Folded(); !systemSchemas.Has(name) && name != b.tree.Namespace && !b.hasSchema(name) {
-		b.tree.AddSlip(syntax.Slip{Span: syntax.Span{From: at, To: at + 2}, Repair: " ",
-			Warning: fmt.Sprintf("%.70q is no schema, and is ignored; omit it, or write a comma for the dot after it", name)})
+		b.tree.AddSlip(syntax.Slip{Span: syntax.Span{From: at, To: at + 2}, State: "3F000", Repair: " ",
+			Problem: fmt.Sprintf("schema %.70q does not exist", name), Cure: "omit it, or write a comma for the dot after it"})
 	}
 }
 
@@ -63,7 +73,7 @@ func (b *binder) checkCatalogType(n *syntax.Cast) {
 	}
 
 	if !routine.Builtin(b.Schema, name).Known() && hint.Type(name) == "" && !b.hasOwnType(strings.TrimRight(b.tree.Text(n.Type), "[]")) {
-		b.slip(n.Type, "the type %.70q does not exist, and is taken for text; correct its name", name)
+		b.slip(n.Type, "42704", fmt.Sprintf("type %.70q does not exist", name), "correct its name")
 	}
 }
 
@@ -84,7 +94,7 @@ func (b *binder) checkWord(n *syntax.Name) {
 	if i := slices.IndexFunc(s.relations, func(r *relation) bool { return b.isNamed(r, n.Name) }); i >= 0 && s.outputs {
 		s.rowUses = append(s.rowUses, columnUse{compound{Span: n.Span}, n.Name, s.relations[i]})
 	} else if i < 0 && !n.Quoted && n.Name == "current_database" {
-		b.slip(n, "%s is taken for a function; write () after it", n.Name)
+		b.slip(n, "42703", fmt.Sprintf("column %q does not exist", n.Name), "write () after it to call the function")
 	}
 }
 
@@ -96,8 +106,8 @@ func (b *binder) checkEndOption(c invocation) {
 	}
 
 	if option := c.arg(4); !slices.Contains([]int64{0, 1}, types.Int(option.constant)) {
-		b.tree.AddSlip(syntax.Slip{Span: option.node.Extent(), Repair: " 1",
-			Warning: "the fifth argument of regexp_instr is taken for 1; write 0 for the start of the match, or 1 for its end"})
+		b.tree.AddSlip(syntax.Slip{Span: option.node.Extent(), State: "22023", Repair: " 1",
+			Problem: "the fifth argument of regexp_instr is neither 0 nor 1", Cure: "write 0 for the start of the match, or 1 for its end"})
 	}
 }
 
@@ -112,7 +122,7 @@ func (b *binder) checkAggregate(c *syntax.Call, owner *scope) {
 	isUsed := func(r *relation) bool { return within(r.lastUse, c) }
 	for s := owner.outer; s != nil && len(owner.relations) == 0; s = s.outer {
 		if s.selection == nil && (within(s.lastUse, c) || slices.ContainsFunc(s.relations, isUsed)) {
-			b.slip(c, "%s() sees only the changed row; give its query a FROM", c.Name.Name)
+			b.slip(c, "42803", c.Name.Name+"() would see only the changed row", "give its query a FROM")
 		}
 	}
 }
@@ -131,7 +141,7 @@ func (b *binder) checkRowUses(s *scope) {
 	for _, u := range s.rowUses {
 		b.spend(len(keys) * len(u.owner.columns))
 		if !b.groupedByKey(s, u.owner) && slices.ContainsFunc(u.owner.members(), isNoKey) {
-			b.slip(u, "%.70q stands for any one row of its group; name a column, or add it to GROUP BY", u.name)
+			b.slip(u, "42803", fmt.Sprintf("%.70q would stand for any one row of its group", u.name), "name a column, or add it to GROUP BY")
 		}
 	}
 }

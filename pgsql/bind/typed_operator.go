@@ -374,7 +374,7 @@ func (b exactTyping) quantified(n *syntax.Quantified) value {
 
 		var result types.Type
 		if test, result = b.operation(name, operand{b.sql(x), x.Type}, element); !result.Is(types.Bool) {
-			b.slip(n, "%s is no comparison, so any result but 0 counts as true; correct the operator", n.Op)
+			b.slip(n, "42809", n.Op+" is no comparison, which ANY and ALL need", "correct the operator")
 		}
 		if negated {
 			test = "NOT " + test

@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/routine"
+	"trivet/internal/pgsql/slip"
 	"trivet/internal/pgsql/viewdef"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -38,7 +39,12 @@ func ResolveView(env Env, t *schema.Table, coming ...string) viewdef.Resolution 
 				Doubt: "its names cannot be fixed (" + err.Error() + "); write each column with its table, and each join with ON"}
 		}
 	}
-	return viewdef.Resolution{Source: resolved.Source, SQL: written.translation, Differs: d.differs, Doubt: d.doubt}
+
+	resolution := viewdef.Resolution{Source: resolved.Source, SQL: written.translation, Differs: d.differs, Doubt: d.doubt}
+	if r.tree.Slips != nil {
+		resolution.Repaired = slip.Repaired(r.tree)
+	}
+	return resolution
 }
 
 // requireSameColumns returns the error of binding a resolved view. Other errors abort.

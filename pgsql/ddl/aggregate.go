@@ -46,7 +46,7 @@ func (c routineChange) createAggregate() {
 
 func (c routineChange) aggregateOption(r *routine.Routine, functions map[string]string) {
 	a, option := r.Aggregate, c.Name()
-	c.Accept("=")
+	c.Expect("=")
 	switch {
 	case option == "sfunc", option == "finalfunc":
 		functions[option] = c.ObjectName()
@@ -61,6 +61,9 @@ func (c routineChange) aggregateOption(r *routine.Routine, functions map[string]
 	case option == "parallel":
 		r.Parallel = c.OneOf("SAFE", "RESTRICTED", "UNSAFE")
 	case tuningOptions.Has(option):
+		if c.Peek(0).Kind == syntax.Symbol && !c.Peek(1).Is(",") && !c.Peek(1).Is(")") {
+			c.refuseSlip("the option "+option+" has several values", "write one")
+		}
 		c.Until(",")
 	default:
 		refuse("the aggregate option "+syntax.QuoteName(option), "use SFUNC, STYPE, INITCOND and FINALFUNC")

@@ -12,7 +12,6 @@ import (
 	"trivet/internal/pgsql/pgddl"
 	"trivet/internal/pgsql/plpgsql"
 	"trivet/internal/pgsql/routine"
-	"trivet/internal/pgsql/slip"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -29,7 +28,9 @@ func (m *migration) changeRoutine() {
 	tokens := m.tree.Tokens[m.From+1 : m.To]
 	c := routineChange{m, &routine.Cursor{Cursor: syntax.Cursor{Source: m.tree.Source, Tokens: tokens}}}
 	m.Replace = c.Accept("OR", "REPLACE")
-	c.Accept("ON")
+	if m.Verb == "COMMENT" {
+		c.Expect("ON")
+	}
 	if m.Verb == "CREATE" && m.Object == "TRIGGER" && !m.Replace {
 		c.Accept("CONSTRAINT")
 	}
@@ -73,6 +74,7 @@ func (c routineChange) typeName(until ...string) string {
 	if written == "" {
 		c.Unexpected()
 	}
+	c.checkType(written)
 	return routine.TypeName(c.schema(), written)
 }
 
@@ -89,12 +91,14 @@ func (c routineChange) param() (p routine.Param) {
 	}
 	mode()
 	if next := c.Peek(1); next.Kind == syntax.Quoted || next.Kind == syntax.Word && !typeContinuations.Has(next.Text) {
+		c.refuseTypeAsName()
 		p.Name = c.Name()
 		mode()
 	}
 	p.Mode, p.Type = cmp.Or(p.Mode, "IN"), c.typeName("DEFAULT", "=")
 	if c.Accept("DEFAULT") || c.Accept("=") {
 		p.Default = c.Until(",")
+		c.checkExpression(p.Default)
 	}
 	return p
 }
@@ -102,6 +106,9 @@ func (c routineChange) param() (p routine.Param) {
 func (c routineChange) params() (params []routine.Param) {
 	if c.Object == "AGGREGATE" && c.Accept("(", "*", ")") {
 		return nil
+	}
+	if c.Object == "AGGREGATE" && c.Sees("(", ")") {
+		c.refuseSlip("an aggregate without parameters needs a *", "write (*)")
 	}
 	for c.Expect("("); !c.Accept(")"); {
 		if params != nil {
@@ -118,13 +125,15 @@ var routineOptions = strings.Fields(`AS LANGUAGE IMMUTABLE STABLE VOLATILE STRIC
 	SECURITY EXTERNAL LEAKPROOF NOT PARALLEL COST ROWS SET RETURN BEGIN WINDOW SUPPORT TRANSFORM`)
 
 func (c routineChange) createRoutine() {
-	r := &routine.Routine{Procedure: c.Object == "PROCEDURE", Volatility: "VOLATILE"}
+	r := &routine.Routine{Procedure: c.Object == "PROCEDURE", Volatility: "VOLATILE", RefusesSlips: !c.allowsSlips()}
 	r.Name = pgddl.Place(c.session(), routine.Permanent(c.ObjectName()))
 	r.Params = c.params()
 	c.result(r)
 	var body syntax.Token
+	given := map[string]bool{}
 	for !c.Done() {
 		from := c.At
+		c.refuseRepeatedOption(given)
 		switch {
 		case c.Accept("AS"):
 			body = c.Peek(0)
@@ -142,7 +151,6 @@ func (c routineChange) createRoutine() {
 		}
 	}
 	c.checkRoutine(r, body)
-	c.repairBody(r)
 	r = r.WithSources(func(source string) string { return c.toHome(source, r.Inputs()) })
 	old := c.routines().Find(r.Key())
 	if old != nil {
@@ -161,14 +169,6 @@ func (c routineChange) createRoutine() {
 	}
 }
 
-// repairBody warns of the slips in a new routine, and repairs those that would make a dump fail.
-func (c routineChange) repairBody(r *routine.Routine) {
-	if body, slips := plpgsql.Slips(r); slips != nil {
-		r.Body = body
-		c.db.Warn(slip.Warning(slips))
-	}
-}
-
 // toHome returns a source within a routine as it is stored.
 func (c routineChange) toHome(source string, inputs []routine.Param) string {
 	return overload.ToHome(c.schema(), source, overload.OfParameters(inputs))
@@ -178,6 +178,9 @@ func (c routineChange) toHome(source string, inputs []routine.Param) string {
 func (c routineChange) result(r *routine.Routine) {
 	if c.Accept("RETURNS", "TABLE") {
 		for _, p := range c.params() {
+			if p.Name == "" {
+				c.refuseSlip("a column of RETURNS TABLE lacks its name or its type", "write both")
+			}
 			p.Mode, r.Set = "TABLE", true
 			r.Params = append(r.Params, p)
 		}
@@ -275,7 +278,14 @@ func (c routineChange) checkRoutine(r *routine.Routine, body syntax.Token) {
 			fail("42P13", "input parameters after one with a default value must also have defaults")
 		}
 	}
+	if r.Inline && body.Is("RETURN") {
+		c.checkExpression(r.Body[len("RETURN"):])
+	}
+
 	err := plpgsql.Check(r)
+	if err == nil && r.RefusesSlips && (r.Inline || c.db.ChecksBodies()) { // otherwise a call fails, as in PostgreSQL
+		err = plpgsql.RefuseSlips(r)
+	}
 	if e, ok := errors.AsType[*pgsql.Error](err); ok {
 		err = routine.InBody(e, body)
 	}
@@ -319,7 +329,11 @@ func (c routineChange) existing() (found *routine.Routine) {
 	switch {
 	case c.Sees("(") && named == nil && c.Optional: // the types may not exist either
 		c.Next()
-		c.Until()
+		for more := !c.Sees(")"); more; more = c.Accept(",") {
+			if c.Until(",") == "" {
+				c.Unexpected()
+			}
+		}
 		c.Expect(")")
 	case c.Sees("("):
 		wanted.Params = c.params()

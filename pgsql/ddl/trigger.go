@@ -113,6 +113,9 @@ func (c routineChange) createTrigger() {
 		g.Timing = c.OneOf(routine.Before, routine.After)
 	}
 	for g.Events == nil || c.Accept("OR") {
+		if c.SeesAny(g.Events...) {
+			c.refuseSlip("duplicate trigger events specified", "name each event once")
+		}
 		g.Events = append(g.Events, c.OneOf(triggerEvents...))
 		for more := c.Peek(-1).Is("UPDATE") && c.Accept("OF"); more; more = c.Accept(",") {
 			g.Columns = append(g.Columns, c.Name())
@@ -171,6 +174,9 @@ func (c routineChange) triggerAction(g *routine.Trigger) {
 		if g.Args != nil {
 			c.Expect(",")
 		}
+		if c.Peek(0).Kind == syntax.Symbol {
+			c.Unexpected()
+		}
 		g.Args = append(g.Args, c.Next().Folded())
 	}
 }
@@ -191,7 +197,7 @@ func (c routineChange) checkTrigger(t *schema.Table, g *routine.Trigger) {
 		fail("42P17", "function %s must return type trigger", g.Function)
 	}
 	if g.When != "" {
-		pgsql.Must(c.schema().Parse("SELECT " + g.When))
+		c.checkExpression(g.When)
 	}
 	for when := routine.NewCursor(g.When); !when.Done(); when.At++ {
 		if when.SeesAny("NEW", "OLD") && !g.Row || when.Sees("OLD") && slices.Contains(g.Events, "INSERT") ||

@@ -51,7 +51,7 @@ func (p queryParser) updateOrDelete(c *Change) {
 	using := p.Sees("USING")
 	if p.AcceptAny("FROM", "USING") {
 		if using == (c.Verb == "UPDATE") {
-			p.slip(p.last(), "", "%s joins further tables here; write UPDATE … FROM, or DELETE … USING")
+			p.slip(p.last(), "", "%s cannot join further tables here; write UPDATE … FROM, or DELETE … USING")
 		}
 		c.Sources = p.sources()
 	}
@@ -134,7 +134,7 @@ func (p queryParser) stripParentheses(q *Query) *Query {
 func (p queryParser) insert(c *Change) {
 	c.Verb = "INSERT"
 	if c.Alias != nil && c.Alias.From == c.Table.To {
-		p.slip(c.Alias.Span, "AS "+p.Tree.Text(c.Alias), "%s is taken for another name of the table; omit it, or write AS before it")
+		p.slip(c.Alias.Span, "AS "+p.Tree.Text(c.Alias), "%s cannot follow the table; omit it, or write AS before another name of the table")
 	}
 	if p.Sees("(") && !p.seesSubquery() {
 		c.Columns = parenList(p.parser, p.name)

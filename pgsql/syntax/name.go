@@ -182,7 +182,7 @@ func (p *parser) arraySuffix() bool {
 	}
 
 	if word && (p.Sees("[") || p.Peek(-2).Is("]") || p.Peek(-2).Is("ARRAY")) {
-		p.slip(p.last(), "", "%s is taken for a part of the type before it; write a comma or an operator")
+		p.slip(p.last(), "", "%s cannot follow this type; write a comma or an operator")
 	}
 	return word
 }
@@ -205,7 +205,7 @@ func (p *parser) collation() bool {
 		p.markNoise(from)
 	}
 	if t := p.Peek(-1); t.Is("C") || t.Is("POSIX") {
-		p.slip(p.last(), QuoteName(strings.ToUpper(t.Text)), "the collation %s needs double quotes; add them")
+		p.slipWith("42704", p.last(), QuoteName(strings.ToUpper(t.Text)), "the collation %s needs double quotes; add them")
 	}
 	return true
 }

@@ -58,7 +58,7 @@ func (p queryParser) with() []*CommonTable {
 		c.Head = p.spanFrom(from)
 		p.Expect("AS")
 		if p.Accept("NOT") && !p.Sees("MATERIALIZED") {
-			p.slip(p.last(), omit, "%s is ignored; omit it, or write NOT MATERIALIZED")
+			p.slip(p.last(), omit, "%s cannot stand alone; omit it, or write NOT MATERIALIZED")
 		}
 		p.Accept("MATERIALIZED")
 		p.Expect("(")
@@ -89,7 +89,7 @@ func (p queryParser) queryBody(from int, with []*CommonTable) *Query {
 	q := &Query{With: with, Terms: []Node{p.term()}}
 	for p.AcceptAny("UNION", "EXCEPT", "INTERSECT") {
 		if p.Accept("ALL") && p.Sees("DISTINCT") {
-			p.slip(Span{p.At, p.At + 1}, omit, "%s is ignored after ALL; omit one of them")
+			p.slip(Span{p.At, p.At + 1}, omit, "%s cannot follow ALL; omit one of them")
 		}
 		p.acceptNoise("DISTINCT")
 		q.Terms = append(q.Terms, p.term())
@@ -229,7 +229,7 @@ func (p queryParser) sources() []*Source {
 
 		if !p.AcceptAny(",", "JOIN") {
 			if p.At > from {
-				p.slip(p.spanFrom(from), omit, "%s is ignored without JOIN; complete the join, or omit it")
+				p.slip(p.spanFrom(from), omit, "%s lacks JOIN; complete the join, or omit it")
 			}
 			return all
 		}
@@ -273,7 +273,7 @@ func (p queryParser) source() *Source {
 		} else {
 			s.Table = name
 			if s.Lateral {
-				p.slip(Span{from - 1, from}, omit, "%s is ignored before a table; omit it")
+				p.slip(Span{from - 1, from}, omit, "%s cannot stand before a table; omit it")
 			}
 		}
 	}
@@ -303,7 +303,7 @@ func (p queryParser) paging(q *Query) {
 		switch clause := p.At; {
 		case p.Accept("LIMIT", "ALL"), p.Accept("LIMIT", "NULL"):
 			if !limit.Empty() {
-				p.slip(p.spanFrom(clause), omit, "%s is ignored after another limit; omit one of them")
+				p.slip(p.spanFrom(clause), omit, "%s follows another limit; omit one of them")
 			} else {
 				limit = p.spanFrom(clause)
 			}
@@ -313,7 +313,7 @@ func (p queryParser) paging(q *Query) {
 			if p.Accept(",") {
 				q.Offset = q.Limit
 				q.Limit = p.expr()
-				p.slip(p.spanFrom(clause), "", "%s skips the first number of rows; write LIMIT and OFFSET")
+				p.slip(p.spanFrom(clause), "", "%s has two numbers; write LIMIT and OFFSET")
 			}
 			limit = p.checkRepeated(limit, clause)
 		case p.Accept("OFFSET"):
@@ -327,7 +327,7 @@ func (p queryParser) paging(q *Query) {
 			} else {
 				q.Limit = p.expr()
 				if !p.AcceptAny("ROW", "ROWS") && p.Sees("ONLY") {
-					p.slip(Span{p.At, p.At + 1}, "ROWS ONLY", "%s is taken for ROWS ONLY; write that")
+					p.slip(Span{p.At, p.At + 1}, "ROWS ONLY", "%s lacks a word; write ROWS ONLY")
 				}
 			}
 

@@ -7,13 +7,15 @@ import (
 	"strings"
 )
 
-// The grammar is wider than PostgreSQL's, and released statements must keep their results. So where the parser
-// of a postgresql database accepts more, it notes a slip, of which the session warns.
+// The grammar is wider than PostgreSQL's, because the definitions that earlier releases have stored must keep their
+// results. Where the parser of a postgresql database accepts more, it notes a slip, for which new text is refused.
 
-// Slip is a part of a statement that PostgreSQL refuses, but that has a meaning here.
+// Slip is a part of a statement that PostgreSQL refuses, but that has a meaning in a stored definition.
 type Slip struct {
 	Span
-	Warning string // names the part, and the next step
+	State   string // PostgreSQL's SQLSTATE
+	Problem string
+	Cure    string
 	Repair  string // replaces the span, with the same meaning in PostgreSQL; empty if there is no such text
 	Join    Span   // the words of a join, if the slip is that it has no condition
 }
@@ -28,10 +30,17 @@ func (t *Tree) AddSlip(s Slip) {
 	}
 }
 
-// slip notes a slip. warning has a verb for the beginning of the span's text.
-func (p *parser) slip(at Span, repair, warning string) {
+// slip notes a syntax error. text has the problem, with a verb for the beginning of the span's text, and after a
+// semicolon the cure.
+func (p *parser) slip(at Span, repair, text string) { p.slipWith(syntaxError, at, repair, text) }
+
+const syntaxError = "42601"
+
+// slipWith is like [parser.slip] for any SQLSTATE.
+func (p *parser) slipWith(state string, at Span, repair, text string) {
 	if p.PostgreSQL && len(p.Slips) < maxSlips {
-		p.AddSlip(Slip{Span: at, Repair: repair, Warning: fmt.Sprintf(warning, p.excerpt(at))})
+		problem, cure, _ := strings.Cut(text, "; ")
+		p.AddSlip(Slip{Span: at, State: state, Problem: fmt.Sprintf(problem, p.excerpt(at)), Cure: cure, Repair: repair})
 	}
 }
 
@@ -68,7 +77,7 @@ var (
 func (p *parser) checkName(takesAnyWord bool) {
 	switch t := p.Peek(-1); {
 	case t.Kind == String:
-		p.slip(p.last(), Identifier(t.Value()), "the text %s is taken for a name; write names without quotes, or in double quotes")
+		p.slip(p.last(), Identifier(t.Value()), "the text %s stands in the place of a name; write names without quotes, or in double quotes")
 	case t.Kind == Quoted, takesAnyWord, !ReservedInPostgreSQL(t.Text):
 	case !valueWords.Has(t.Text) && !(p.Sees("(") && functionWords.Has(t.Text)):
 		p.slipOfKeyword()
@@ -76,13 +85,17 @@ func (p *parser) checkName(takesAnyWord bool) {
 }
 
 func (p *parser) slipOfKeyword() {
-	p.slip(p.last(), QuoteName(p.Peek(-1).Folded()), "the keyword %s is taken for a name; correct the statement, or write the name in double quotes")
+	p.slip(p.last(), QuoteName(p.Peek(-1).Folded()), "the keyword %s stands in the place of a name; correct the statement, or write the name in double quotes")
 }
 
 // checkParts checks that a name has at most that many parts. Only the last ones count.
 func (p *parser) checkParts(name Span, most int) {
 	if extra := name.To - name.From - (2*most - 1); extra > 0 {
-		p.slip(Span{name.From, name.From + extra}, omit, "%s is ignored before a name; omit it, or write a comma for a dot")
+		state := syntaxError
+		if most > 1 && extra == 2 { // PostgreSQL takes the first part for a database
+			state = "0A000"
+		}
+		p.slipWith(state, Span{name.From, name.From + extra}, omit, "%s cannot stand before this name; omit it, or write a comma for a dot")
 	}
 }
 
@@ -92,7 +105,7 @@ func (p *parser) checkAlias(alias *Name, hasAS bool) {
 
 	before, first := p.Tree.Tokens[alias.From-1], p.Tree.Tokens[alias.From]
 	if isNumber := before.Kind == Number || before.Kind == Parameter; !hasAS && isNumber && first.Kind == Word && before.End() == first.Pos {
-		p.slip(alias.Span, " AS "+first.Text, "%s after a number is taken for a name; correct the number, or write AS")
+		p.slip(alias.Span, " AS "+first.Text, "%s follows a number without a space; correct the number, or write AS")
 	}
 }
 
@@ -103,9 +116,9 @@ func (p *parser) checkItem(x Node, alias *Name) {
 	}
 
 	if star, ok := x.(*Star); ok && star.Table == "" {
-		p.slip(Span{star.To, p.At}, omit, "%s is ignored after *; write a comma, or omit it")
+		p.slip(Span{star.To, p.At}, omit, "%s cannot follow *; write a comma, or omit it")
 	} else if word := p.Peek(-1).Text; !p.Peek(-2).Is("AS") && labelsWithAS.Has(word) {
-		p.slip(p.last(), "AS "+word, "the keyword %s is taken for the name of a result; correct the statement, or write AS before it")
+		p.slip(p.last(), "AS "+word, "the keyword %s stands in the place of a result's name; correct the statement, or write AS before it")
 	}
 }
 
@@ -133,15 +146,24 @@ func (p *parser) checkJoin(s *Source) {
 	case isCross:
 		return
 	case !isKnown:
-		p.slip(s.Join, " "+s.joinWords(), "%q is taken for "+s.joinWords()+"; write that")
+		p.slip(s.Join, " "+s.joinWords(), "%q is no kind of join; write "+s.joinWords())
 	}
 
 	switch {
 	case s.Natural && hasCondition:
-		p.slip(s.Condition, "", "NATURAL JOIN takes no condition; omit NATURAL or %q")
+		p.slip(s.Condition, "", "NATURAL JOIN takes no condition such as %q; omit one of them")
 	case !s.Natural && !hasCondition:
 		p.slipOfMissingCondition(s)
+	case p.hasOnlyTrue(s):
+		p.TrueJoins = append(p.TrueJoins, s.Span)
 	}
+}
+
+// hasOnlyTrue reports whether a join has the condition that repairs a missing one. For a function or a LATERAL
+// subquery, that is the usual one.
+func (p *parser) hasOnlyTrue(s *Source) bool {
+	_, isCall := s.Table.(*Call)
+	return !isCall && !s.Lateral && s.Condition.To-s.Condition.From == 2 && p.Tree.Text(s.Condition) == "ON true"
 }
 
 // slipOfMissingCondition notes that a join lacks ON and USING.
@@ -151,9 +173,9 @@ func (p *parser) slipOfMissingCondition(s *Source) {
 		table = p.excerpt(s.Alias.Span)
 	}
 
-	p.AddSlip(Slip{Span: Span{s.To, s.To}, Repair: " ON true", Join: s.Join,
-		Warning: "the join of " + table + " has no ON or USING, so it pairs every row with every row; " +
-			"add the condition, or write CROSS JOIN"})
+	p.AddSlip(Slip{Span: Span{s.To, s.To}, State: syntaxError, Repair: " ON true", Join: s.Join,
+		Problem: "the join of " + table + " has no ON or USING",
+		Cure:    "add the condition, or write CROSS JOIN to pair every row with every row"})
 }
 
 // spells reports whether a span consists of these space-separated words.
@@ -188,15 +210,16 @@ func (s *Source) joinWords() (words string) {
 func (p *parser) checkNested(from int, nested []*Source) {
 	for _, s := range nested[1:] {
 		if p.Tree.Tokens[s.Join.From].Is(",") && s.Condition.Empty() {
-			p.slip(s.Join, " CROSS JOIN", "%q within parentheses pairs every row with every row; write JOIN with a condition, or CROSS JOIN")
+			p.slip(s.Join, " CROSS JOIN", "%q cannot join tables within parentheses; write JOIN with a condition, or CROSS JOIN")
 		}
 	}
 
 	only := nested[0]
 	if _, isQuery := only.Table.(*Subquery); len(nested) == 1 && (only.Nested == nil && !isQuery || only.Alias != nil) {
-		warning := "the parentheses around " + p.excerpt(only.Span) + " enclose no join; omit them"
-		p.AddSlip(Slip{Span: Span{from, from + 1}, Repair: omit, Warning: warning})
-		p.AddSlip(Slip{Span: p.last(), Repair: omit, Warning: warning})
+		for _, at := range []Span{{from, from + 1}, p.last()} {
+			p.AddSlip(Slip{Span: at, State: syntaxError, Repair: omit,
+				Problem: "the parentheses around " + p.excerpt(only.Span) + " enclose no join", Cure: "omit them"})
+		}
 	}
 }
 
@@ -204,7 +227,11 @@ func (p *parser) checkNested(from int, nested []*Source) {
 func (p *parser) checkResults(q *Query) {
 	for _, term := range q.Terms {
 		if s, ok := term.(*Select); ok && s.Items == nil {
-			p.slip(Span{s.From, s.From + 1}, "", "%s has no columns, but here it needs them; list them before FROM")
+			state := syntaxError
+			if len(q.Terms) == 1 && q.needsResults() { // ORDER BY has a position
+				state = "42P10"
+			}
+			p.slipWith(state, Span{s.From, s.From + 1}, "", "%s has no columns, but here it needs them; list them before FROM")
 		} else if sub, ok := term.(*Subquery); ok {
 			p.checkResults(sub.Query)
 		}
@@ -248,7 +275,7 @@ func (p *parser) checkRecursion(c *CommonTable) {
 
 	for i := c.Query.Terms[1].Extent().From; i < c.Query.Terms[len(c.Query.Terms)-1].Extent().From; i++ {
 		if before := p.Tree.Tokens[i-1]; (before.Is("FROM") || before.Is("JOIN")) && p.Tree.Tokens[i].Folded() == c.Name {
-			p.slip(Span{i, i + 1}, "", "%s reads itself in several parts of its UNION; join them in the last one")
+			p.slipWith("42P19", Span{i, i + 1}, "", "%s reads itself in several parts of its UNION; join them in the last one")
 		}
 	}
 }
@@ -256,7 +283,7 @@ func (p *parser) checkRecursion(c *CommonTable) {
 // checkRepeated checks that the clause from a token to the cursor is the first of its kind. It returns its span.
 func (p *parser) checkRepeated(earlier Span, from int) Span {
 	if !earlier.Empty() {
-		p.slip(earlier, omit, "%s is ignored, since another such clause follows; omit one of them")
+		p.slip(earlier, omit, "%s is followed by another such clause; omit one of them")
 	}
 	return p.spanFrom(from)
 }
@@ -277,7 +304,7 @@ func (p *parser) checkModifier(from int) {
 
 	switch name := p.Tree.Tokens[from-1]; {
 	case unsizedTypes.Has(name.Text), name.Kind == Symbol:
-		p.slip(p.spanFrom(from), omit, "%s is ignored after a type; omit it, or write a comma before it")
+		p.slip(p.spanFrom(from), omit, "%s cannot follow this type; omit it, or write a comma before it")
 	case !number() || c.Accept(",") && !number() || !c.Sees(")"):
 		p.slip(p.spanFrom(from), "", "%s is not the size of a type; write it like (20) or (10,2)")
 	}
@@ -286,7 +313,7 @@ func (p *parser) checkModifier(from int) {
 // checkDimension checks the size in the brackets of an array type, which have just been read.
 func (p *parser) checkDimension() {
 	if strings.Trim(p.Peek(-2).Text, "0123456789") != "" {
-		p.slip(p.spanFrom(p.At-3), "[]", "%s is taken for []; write that")
+		p.slip(p.spanFrom(p.At-3), "[]", "%s is not the size of an array; write []")
 	}
 }
 
@@ -323,14 +350,14 @@ var separators = map[string][]string{
 // checkSeparators checks the keywords between the arguments of a call, which have just been read.
 func (p *parser) checkSeparators(c *Call, name string, letters []byte) {
 	if !slices.ContainsFunc(separators[name], func(valid string) bool { return valid == string(letters) }) {
-		p.slip(c.Name.Span, "", "the keywords between the arguments of %s are taken for commas; correct them")
+		p.slip(c.Name.Span, "", "the keywords between the arguments of %s are wrong; correct them")
 	}
 }
 
 // checkPredicate checks what follows IS, where SQLite takes any expression.
 func (p *parser) checkPredicate(b *Binary) {
 	if y, ok := b.Y.(*Binary); ok && b.Op == "IS" && !b.Distinct && !postgresComparisons.Has(y.Op) {
-		p.slip(y.Span, "", "%s is computed before IS; write a comma, or parentheses around the test")
+		p.slip(y.Span, "", "%s cannot follow IS; write a comma, or parentheses around the test")
 	}
 }
 
@@ -347,7 +374,7 @@ func (p *parser) checkSet(in int, set Node) {
 func (p *parser) checkRow(row *Row) {
 	for _, item := range row.Items {
 		if star, ok := item.(*Star); ok && star.Table == "" {
-			p.slip(row.Span, "", "%s is taken for all columns; write a function before it, or omit the parentheses")
+			p.slip(row.Span, "", "%s is no value; write a function before it, or omit the parentheses")
 		}
 	}
 }
@@ -359,9 +386,13 @@ var leastArguments = map[string]int{"grouping": 1, "nullif": 2, "pg_typeof": 1, 
 func (p *parser) checkArguments(c *Call) {
 	switch name := c.Name.Name; {
 	case name == "count" && c.Args == nil:
-		p.slip(p.spanFrom(p.At-2), "(*)", "count%s is taken for count(*); write that, or name a column")
+		p.slipWith("42809", p.spanFrom(p.At-2), "(*)", "count%s has no argument; write count(*), or name a column")
 	case len(c.Args) < leastArguments[name], name == "nullif" && len(c.Args) > 2:
-		p.slip(p.spanFrom(c.Name.From), "", "%s has the wrong number of arguments; correct them")
+		state := "42883"
+		if name == "grouping" || name == "nullif" { // these belong to the grammar
+			state = syntaxError
+		}
+		p.slipWith(state, p.spanFrom(c.Name.From), "", "%s has the wrong number of arguments; correct them")
 	}
 }
 
@@ -372,9 +403,9 @@ func (p *parser) checkColumnTypes(s *Source) {
 	case s.ColumnTypes == nil:
 	case call.Name.Name == "unnest" && len(call.Args) == 1 && len(s.ColumnTypes) > 1: // an array of records needs them
 	case !strings.Contains(call.Name.Name, "record"):
-		p.slip(list, "("+Identifiers(s.Columns)+")", "the types in %s are ignored; omit them, or write commas between the names")
+		p.slip(list, "("+Identifiers(s.Columns)+")", "this function takes no types, as in %s; omit them, or write commas between the names")
 	case len(slices.Compact(slices.Sorted(slices.Values(s.Columns)))) < len(s.Columns):
-		p.slip(list, "", "%s has a column twice; omit one")
+		p.slipWith("42701", list, "", "%s has a column twice; omit one")
 	}
 }
 
@@ -391,7 +422,7 @@ func (p *parser) checkConflictKeys(keys []*Ordering) {
 func (p *parser) checkPreposition(verb string, at int) {
 	want := cmp.Or(prepositions[verb], verb)
 	if !p.spells(p.spanFrom(at), want) {
-		p.slip(p.spanFrom(at), want, "%q is taken for "+want+"; write that")
+		p.slip(p.spanFrom(at), want, "%q is no command; write "+want)
 	}
 }
 

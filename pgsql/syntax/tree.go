@@ -10,6 +10,8 @@ type Tree struct {
 	Locks  bool   // it has FOR UPDATE or the like
 	NoWait bool   // the locking clause has NOWAIT
 	Slips  []Slip // those that the parser and the binder have found
+	// TrueJoins has the tables whose join may have lacked a condition, because it has that of [Slip.Repair].
+	TrueJoins []Span
 
 	PostgreSQL bool   // it comes from [ParsePostgreSQL]
 	Namespace  string // the database's main schema, which names omit

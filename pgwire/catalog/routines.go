@@ -151,11 +151,9 @@ func (c *catalog) addAggregate(self object, r *routine.Routine) {
 }
 
 func (c *catalog) addRoutine(r *routine.Routine) {
-	if r.Inline { // earlier releases have stored slips
-		repaired := *r
-		repaired.Body, _ = plpgsql.Slips(r)
-		r = &repaired
-	}
+	repaired := *r
+	repaired.Body = plpgsql.RepairedBody(r)
+	r = &repaired
 
 	self := object{"pg_proc", c.find("function", r.Key())}
 	row := Row{"oid": self.oid, "proname": r.Name, "proowner": c.owner(),

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/portable"
 	"trivet/pgsql"
@@ -205,7 +204,7 @@ func (c *catalog) addDomains() {
 }
 
 func (c *catalog) addDomainCheck(d *schema.Domain, domain int64, check schema.DomainCheck) {
-	oid, test := c.oid("constraint", "type "+d.Name+"."+check.Name), portable.Enclosed(correction.Unmark(check.Source))
+	oid, test := c.oid("constraint", "type "+d.Name+"."+check.Name), portable.Enclosed(repaired(check.Source))
 	c.definitions[[2]int64{oid}] = "CHECK (" + test + ")" + validity(check.NotValid)
 	name := namespace.Beside(d.Name, check.Name)
 	row := Row{"oid": oid, "conname": name, "contype": "c",

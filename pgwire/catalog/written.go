@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgddl"
 	"trivet/internal/pgsql/portable"
+	"trivet/internal/pgsql/slip"
 	"trivet/internal/pgsql/sqltree"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -21,7 +23,7 @@ type asWritten struct{ asStored }
 
 // Default formats a constant as PostgreSQL does, because migration tools parse the text.
 func (p asWritten) Default(_ *schema.Table, c *schema.Column, typeName string) string {
-	return constant(p.schema.Path, c.Default, c.Type, typeName)
+	return constant(p.schema.Path, slip.RepairedSource(c.Default), c.Type, typeName)
 }
 
 // constant returns an expression that is assigned to a type, in PostgreSQL's form if it is a
@@ -92,10 +94,13 @@ func numberConstant(text string) string {
 
 func (asWritten) Expression(t *schema.Table, k *schema.Constraint) string {
 	if k.Kind == syntax.Generated {
-		return portable.Enclosed(correction.Unmark(k.Owner.Generated))
+		return portable.Enclosed(repaired(k.Owner.Generated))
 	}
-	return portable.Enclosed(cmp.Or(amongStrings(t, k.Source), correction.Unmark(k.Source)))
+	return portable.Enclosed(cmp.Or(amongStrings(t, k.Source), repaired(k.Source)))
 }
+
+// repaired returns a source without its mark, and without the slips that earlier releases have stored.
+func repaired(source string) string { return slip.RepairedSource(correction.Unmark(source)) }
 
 // amongStrings returns PostgreSQL's form of column IN ('a', 'b') for a text or varchar column, and otherwise "".
 // ORMs recognise their enums by it.
@@ -147,11 +152,14 @@ func (p asWritten) Index(t *schema.Table, x schema.Index) (keys []string, defini
 	if x.Parts == nil { // of the primary key
 		return p.asStored.Index(t, x)
 	}
-	for _, key := range x.Parts {
-		keys = append(keys, key.String())
+
+	x.Parts = slices.Clone(x.Parts)
+	for i := range x.Parts {
+		x.Parts[i].Expr = repaired(x.Parts[i].Expr)
+		keys = append(keys, x.Parts[i].String())
 	}
 	if x.Predicate != "" {
-		x.Predicate = portable.Enclosed(correction.Unmark(x.Predicate))
+		x.Predicate = portable.Enclosed(repaired(x.Predicate))
 	}
 	return keys, x.IndexInfo.String()
 }

@@ -9,7 +9,6 @@ import (
 	"net/http"
 
 	"trivet/internal/base/csvfile"
-	"trivet/internal/pgsql/slip"
 	"trivet/internal/storage/tablefile"
 	"trivet/storage"
 )
@@ -31,7 +30,6 @@ func (e *execution) download(ctx context.Context, w http.ResponseWriter, languag
 	if warning := e.valueWarning(ctx); warning != "" {
 		w.Header().Set(warningHeader, warning)
 	}
-	ctx = slip.WithListener(ctx, warnInHeader(w))
 
 	suffix := cmp.Or(suffixes[e.Format], "."+e.Format)
 	w.Header().Set("Content-Disposition", `attachment; filename="`+e.Database+suffix+`"`)

@@ -41,7 +41,6 @@ type query struct {
 	Consistency storage.Consistency
 	Write       bool
 	postgreSQL  bool   // the database has that dialect
-	typed       bool   // see [isTyped]
 	Format      string // csv, lossless, spreadsheet, xlsx, json, ndjson, md; empty: a page
 }
 
@@ -108,7 +107,7 @@ func parseQuery(database string, form url.Values) query {
 	q := query{Database: database, SQL: form.Get(keySQL), Params: map[string]string{}, View: cmp.Or(form.Get(keyView), "table"),
 		Chart: cmp.Or(form.Get(keyChart), "bar"), X: form.Get(keyX), Y: form[keyY], Format: form.Get(keyFormat),
 		Consistency: storage.Consistency(form.Get(keyMode)), Write: form.Get(keyWrite) != "",
-		typed: isTyped(form), SavedAs: form.Get(keySaved), By: form.Get(keyBy), NotNull: slices.Clone(form[keyNotNull]),
+		SavedAs: form.Get(keySaved), By: form.Get(keyBy), NotNull: slices.Clone(form[keyNotNull]),
 		AsTyped: form[keyAsTyped]}
 	if table := form.Get(keyTable); table != "" && q.SQL == "" {
 		q.SQL = "SELECT * FROM " + tableSQL(table)

@@ -64,7 +64,6 @@ type page struct {
 	Problem    *storage.SQLError
 	Mark       *mark  // of Problem; nil if its place is unknown
 	Translated *field // see [Console.offerDialect]
-	CrossJoin  string // the URL that [execution.refuseOpenJoins] offers
 	Refusal    string // why a row was not changed, unless its form says so
 	Took       time.Duration
 	Fresh      Freshness
@@ -186,7 +185,7 @@ func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http
 	if err != nil && p.Changed != "" { // a committed CREATE or DROP cannot be prepared again
 		return c.render(w, r, v, p, nil)
 	}
-	if err != nil && p.CrossJoin == "" {
+	if err != nil {
 		p.Translated = c.offerDialect(ctx, v, p)
 	}
 
@@ -299,9 +298,7 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 		if isLocated {
 			p.Mark = markAt(p.SQL, located.position)
 		}
-		if p.CrossJoin == "" {
-			p.Problem = c.advise(r.Context(), v, p, located.position)
-		}
+		p.Problem = c.advise(r.Context(), v, p, located.position)
 
 		_, status = problemOf(err)
 		if status == http.StatusUnauthorized || status == http.StatusNotFound {
@@ -315,9 +312,6 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 // describe examines the query of a page, and the values typed for it.
 func (e *execution) describe(ctx context.Context, p *page) error {
 	if err := e.describeSQL(ctx, p); err != nil || e.firstSQL == "" {
-		return err
-	}
-	if err := e.refuseOpenJoins(p); err != nil {
 		return err
 	}
 	return e.checkValues(ctx, p)

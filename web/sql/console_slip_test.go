@@ -17,12 +17,7 @@ const (
 		INSERT INTO customer VALUES (1, 'Ann'), (2, 'Bob');
 		INSERT INTO orders VALUES (1, 1, 20), (2, 1, 100), (3, 2, 30)`
 	openJoinSQL = "SELECT sum(total) FROM orders JOIN customer"
-	joinWarning = "the join of customer has no ON or USING"
-)
-
-var (
-	shownField = regexp.MustCompile(`name="_shown" value="(\w+)"`)
-	crossLink  = regexp.MustCompile(`<a href="([^"]*)">Pair every row`)
+	joinProblem = "join of customer has no ON or USING"
 )
 
 // newSlipFixture makes shop a postgresql database with slipTables, and logs Ann in.
@@ -34,89 +29,58 @@ func newSlipFixture(t *testing.T) *consoleFixture {
 	return ann
 }
 
-func TestEditorRefusesOnlyNewJoinsWithoutCondition(t *testing.T) {
+func TestConsoleRefusesAJoinWithoutCondition(t *testing.T) {
 	ann := newSlipFixture(t)
-	shownOn := func(page string) string { return shownField.FindStringSubmatch(page)[1] }
-	empty := shownOn(ann.get("/sql/shop", http.StatusOK))
+	ann.has(ann.get("/sql/shop", http.StatusBadRequest, "sql", openJoinSQL+" WHERE :n > 0", "n", "1"),
+		joinProblem, "<mark>JOIN</mark>", "CROSS JOIN")
 
-	refused := ann.get("/sql/shop", http.StatusBadRequest, "_shown", empty, "sql", openJoinSQL+" WHERE :n > 0", "n", "1")
-	ann.has(refused, joinWarning, "<mark>JOIN</mark>")
-	ann.get("/sql/shop", http.StatusBadRequest, "_shown", shownOn(refused), "sql", openJoinSQL+" WHERE :n > 0", "n", "1")
-
-	crossed := ann.get(html.UnescapeString(crossLink.FindStringSubmatch(refused)[1])+"&_", http.StatusOK)
-	if ann.has(crossed, "orders CROSS JOIN customer WHERE :n", ">300<"); strings.Contains(crossed, joinWarning) {
-		t.Error("CROSS JOIN got the warning")
+	for _, format := range []string{"csv", "ndjson", "json", "xlsx", "md"} {
+		response, body := ann.read(ann.client.Get(ann.url + query{Database: "shop", SQL: openJoinSQL, Format: format}.url()))
+		if response.StatusCode != http.StatusBadRequest || !strings.Contains(body, joinProblem) {
+			t.Errorf("%s: got %d with %.200s, want the error of the join", format, response.StatusCode, body)
+		}
 	}
-
-	// A link or a saved query keeps its answer, also when it is run again.
-	linked := ann.get("/sql/shop", http.StatusOK, "sql", openJoinSQL)
-	ann.has(linked, joinWarning, ">300<")
-	ann.has(ann.get("/sql/shop", http.StatusOK, "_shown", shownOn(linked), "sql", openJoinSQL+"\r\n"), joinWarning, ">300<")
 
 	for _, write := range []string{
 		"UPDATE orders SET total = 0; DELETE FROM orders WHERE id IN (SELECT o.id FROM orders o JOIN customer WHERE name = 'Bob')",
 		"CREATE VIEW sale AS " + openJoinSQL,
 	} {
-		ann.has(ann.post("/sql/shop", http.StatusBadRequest, "_shown", empty, "sql", write, "commit", "1", "expected", "6"), joinWarning, "CROSS")
+		ann.has(ann.post("/sql/shop", http.StatusBadRequest, "sql", write, "commit", "1", "expected", "6"), joinProblem, "CROSS JOIN")
 	}
 	ann.has(ann.get("/sql/shop", http.StatusOK, "sql", "SELECT sum(total) FROM orders"), ">150<")
 }
 
-func TestEveryFormatWarnsOfASlip(t *testing.T) {
+func TestScheduleRefusesASlipAndWarnsOfADate(t *testing.T) {
 	ann := newSlipFixture(t)
-	for _, format := range []string{"csv", "ndjson", "json", "xlsx", "md"} {
-		long := openJoinSQL + ", generate_series(1, 5000) n GROUP BY n" // more than a buffer
-		response, err := ann.client.Get(ann.url + query{Database: "shop", SQL: long, Format: format}.url())
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		response.Body.Close()
-		if got := response.Header.Get(warningHeader); response.StatusCode != http.StatusOK || !strings.Contains(got, joinWarning) {
-			t.Errorf("%s: got %d with the warning %q", format, response.StatusCode, got)
-		}
-	}
-}
-
-func TestWarningsOfADateAndOfAJoinBothArrive(t *testing.T) {
-	ann := newSlipFixture(t)
-	const sql = openJoinSQL + " WHERE placed > '01.11.2026'"
-	check := func(where, got string) {
-		if strings.Count(got, joinWarning) != 1 || strings.Count(got, "11 January") != 1 {
-			t.Errorf("%s: got the warning %q, want those of the join and of the date, once each", where, got)
-		}
-	}
-
-	for _, format := range []string{"csv", "json", "xlsx"} {
-		response, _ := ann.read(ann.client.Get(ann.url + query{Database: "shop", SQL: sql, Format: format}.url()))
-		check(format, response.Header.Get(warningHeader))
-	}
-
-	session, err := ann.store.OpenSQL(t.Context(), storage.SQLUser{Operator: true}, "shop", storage.ConsistencySession)
+	session, err := ann.store.OpenSQL(t.Context(), storage.SQLUser{Operator: true}, "shop", "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer session.Close()
 
 	var saved storage.TeamQuery
-	saved.SQL = sql
+	saved.SQL = openJoinSQL
 	report := &question.WarnedSink{SQLSink: &storage.SQLRows{}}
-	if err := RunSaved(t.Context(), session, saved, report); err != nil {
-		t.Fatal(err)
+	if err := RunSaved(t.Context(), session, saved, report); err == nil || !strings.Contains(err.Error(), joinProblem) {
+		t.Errorf("got %v, want the error of the join", err)
 	}
-	check("a scheduled query", report.Warning)
+
+	saved.SQL = "SELECT id FROM orders WHERE placed > '01.11.2026'"
+	if err := RunSaved(t.Context(), session, saved, report); err != nil || !strings.Contains(report.Warning, "11 January") {
+		t.Errorf("got %v with the warning %q, want that of the date", err, report.Warning)
+	}
 }
 
-func TestAPIWarnsOfASlip(t *testing.T) {
+func TestAPIRefusesASlip(t *testing.T) {
 	f := newFixture(t)
 	makePostgreSQL(t, f.store)
 	for _, step := range []struct{ path, body, want string }{
-		{"/api/v1/sql", `{"sql": "SELECT 7 FROM (SELECT 1) a JOIN (SELECT 2) customer"}`, joinWarning},
-		{"/db/query", `["SELECT 7 FROM (SELECT 1) a JOIN (SELECT 2) customer"]`, joinWarning},
-		{"/api/v1/sql", `{"sql": "SELECT 7", "args": [1]}`, "the others are ignored"},
+		{"/api/v1/sql", `{"sql": "SELECT 7 FROM (SELECT 1) a JOIN (SELECT 2) customer"}`, joinProblem},
+		{"/db/query", `["SELECT 7 FROM (SELECT 1) a JOIN (SELECT 2) customer"]`, joinProblem},
+		{"/api/v1/sql", `{"sql": "SELECT 7", "args": [1]}`, "1 values were sent"},
 	} {
-		if _, got := f.post(step.path, step.body); !strings.Contains(got, step.want) || !strings.Contains(got, "[[7]]") {
-			t.Errorf("%s: got %s, want 7 and %q", step.body, got, step.want)
+		if _, got := f.post(step.path, step.body); !strings.Contains(got, step.want) || strings.Contains(got, "[[7]]") {
+			t.Errorf("%s: got %s, want only the error %q", step.body, got, step.want)
 		}
 	}
 }

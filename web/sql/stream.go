@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"trivet/internal/base/csvfile"
-	"trivet/internal/pgsql/slip"
 	"trivet/storage"
 )
 
@@ -28,9 +27,8 @@ func stream(ctx context.Context, w http.ResponseWriter, session storage.SQLSessi
 	w.Header().Set("Cache-Control", "no-store")
 	st.Alone = true
 
-	warn := warnInHeader(w)
-	out, _, err := session.Run(slip.WithListener(ctx, warn), st, meteredSink{sink})
-	warn(out.Warning)
+	out, _, err := session.Run(ctx, st, meteredSink{sink})
+	warnInHeader(w, out.Warning)
 
 	if err != nil && !sink.begun() {
 		w.Header().Del("Content-Type")
@@ -46,13 +44,10 @@ func stream(ctx context.Context, w http.ResponseWriter, session storage.SQLSessi
 
 const warningHeader = "Trivet-Warning"
 
-// warnInHeader returns a [slip.Listener] that adds a statement's warning to the header, before its rows send that.
-func warnInHeader(w http.ResponseWriter) func(warning string) {
-	earlier := w.Header().Get(warningHeader)
-	return func(warning string) {
-		if warning != "" {
-			w.Header().Set(warningHeader, bothWarnings(warning, earlier))
-		}
+// warnInHeader adds a statement's warning to the header, which is too late if its rows have sent that.
+func warnInHeader(w http.ResponseWriter, warning string) {
+	if warning != "" {
+		w.Header().Set(warningHeader, bothWarnings(warning, w.Header().Get(warningHeader)))
 	}
 }
 

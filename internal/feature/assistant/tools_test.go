@@ -48,7 +48,7 @@ func TestResults(t *testing.T) {
 		{"query", queryInput{Database: "shop", SQL: "SELECT 1", Limit: 1001}}:  {"from 1 to 1000"},
 		{"query", struct{}{}}:                                                  {"missing", "sql"},
 
-		asking("shop", "SELECT 7 FROM (SELECT 1) a JOIN (SELECT 2) b"): {"[[7]]", `"warning":"the join of b has no ON or USING`},
+		asking("shop", "SELECT 7 FROM (SELECT 1) a JOIN (SELECT 2) b"): {"42601", "the join of b has no ON or USING", "CROSS JOIN"},
 
 		searching("hello from:pat to:me"):              {`"id":"` + first, `"preview":"hello"`, "/mail/search?q=hello", whole},
 		searching("from:(pat OR kim)"):                 {"not understood", "from:a OR from:b"},

@@ -146,7 +146,10 @@ func readStorageAction(r *reader) {
 	case r.Sees("SET", "TABLESPACE"):
 		r.Next()
 		r.storage()
-	case r.Accept("SET", "WITHOUT"), r.Accept("SET", "ACCESS", "METHOD"), r.AcceptAny("SET", "RESET"),
+	case r.Accept("SET", "LOGGED"), r.Accept("SET", "UNLOGGED"):
+	case r.Peek(1).Is("(") && r.AcceptAny("SET", "RESET"):
+		r.storageParameters()
+	case r.Accept("SET", "WITHOUT"), r.Accept("SET", "ACCESS", "METHOD"),
 		r.Accept("CLUSTER", "ON"), r.Accept("REPLICA", "IDENTITY", "USING", "INDEX"), r.Accept("REPLICA", "IDENTITY"):
 		r.skipOption()
 	case r.Accept("DISABLE", "ROW"), r.Accept("NO", "FORCE", "ROW"):

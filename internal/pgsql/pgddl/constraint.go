@@ -60,6 +60,12 @@ func (c *constraint) readKey(r *reader, kind syntax.ConstraintKind) {
 	} else if c.Columns == nil {
 		c.Columns = enclosed(r, r.identifier)
 	}
+	for i, name := range c.Columns[:min(len(c.Columns), maxColumns)] {
+		if slices.Contains(c.Columns[:i], name) {
+			fail("42701", "column %q appears twice in the key", name)
+		}
+	}
+
 	if r.Accept("INCLUDE") {
 		c.index.Include = enclosed(r, r.identifier)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"trivet/internal/pgsql/altertable"
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/slip"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -202,7 +203,7 @@ func readQuery(r *reader, endings ...string) (query string, first bool) {
 	query = r.Since(from)
 	if r.Tokens[from].Is("TABLE") {
 		if _, err := syntax.ParsePostgreSQL(query); err != nil {
-			r.slips = append(r.slips, syntax.Slip{Warning: "TABLE is taken for SELECT * FROM; write that"})
+			r.refuseSlip(slip.Error("42601", "TABLE takes only the name of a table", "write SELECT * FROM"))
 		}
 		query = "SELECT * FROM" + query[len("TABLE"):]
 	}
@@ -220,7 +221,7 @@ func readSelectInto(r *reader) statement {
 	r.Accept("TABLE")
 	s.name = r.name()
 	if t := r.Peek(0); t.Kind != syntax.End && !syntax.ReservedInPostgreSQL(t.Text) {
-		r.slips = append(r.slips, syntax.Slip{Warning: "what follows the table of INTO is taken for a part of the results; write FROM there"})
+		r.refuseSlip(slip.Error("42601", "no result can follow the table of INTO", "write FROM there"))
 	}
 
 	s.query = r.resolved(s.query + " " + r.rest())

@@ -41,7 +41,12 @@ func (m *migration) dependentRelation(t *schema.Table) dependent {
 func readDrop(r *reader) statement {
 	kind := objectKind(r, "DROP")
 	r.Accept("CONCURRENTLY")
-	optional, names, cascade := r.Accept("IF", "EXISTS"), list(r, r.name), r.cascade()
+	name := r.name
+	if kind == "SCHEMA" || kind == "EXTENSION" {
+		name = r.identifier
+	}
+
+	optional, names, cascade := r.Accept("IF", "EXISTS"), list(r, name), r.cascade()
 	return func(m *migration) {
 		if kindCodes[kind] != "" {
 			m.dropRelations(names, kindCodes[kind], optional, cascade)

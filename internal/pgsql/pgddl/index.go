@@ -57,7 +57,7 @@ func readIndex(r *reader, unique bool) statement {
 
 func readIndexKey(r *reader) (k schema.IndexKey) {
 	from := r.At
-	if r.Peek(1).Is(".") {
+	if r.Peek(1).Is(".") && r.Peek(3).Is("(") {
 		r.At += 2
 	}
 	switch {

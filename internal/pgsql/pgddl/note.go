@@ -146,9 +146,14 @@ func (m *migration) requireExtension(tokens []syntax.Token) {
 
 func readExtension(r *reader, c creation) statement {
 	space := ""
-	for !r.Done() {
-		if r.Next().Is("SCHEMA") {
+	for r.Accept("WITH"); !r.Done(); {
+		switch {
+		case r.Accept("SCHEMA"):
 			space = r.identifier()
+		case r.Accept("VERSION"):
+			r.Next()
+		default:
+			r.Expect("CASCADE")
 		}
 	}
 	if !Extensions.Has(c.name) {

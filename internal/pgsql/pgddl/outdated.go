@@ -10,6 +10,7 @@ import (
 	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/routine"
+	"trivet/internal/pgsql/slip"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
@@ -136,7 +137,7 @@ func (m *migration) outdatedDomain(d *schema.Domain) (all []Renewal) {
 }
 
 func renewCheck(kind, owner, name, source string, notValid bool) string {
-	add := fmt.Sprintf("ADD CONSTRAINT %s CHECK (%s)", syntax.Identifier(name), correction.Unmark(source))
+	add := fmt.Sprintf("ADD CONSTRAINT %s CHECK (%s)", syntax.Identifier(name), slip.RepairedSource(correction.Unmark(source)))
 	if notValid {
 		add += " NOT VALID"
 	}

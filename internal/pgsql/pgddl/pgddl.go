@@ -10,7 +10,6 @@ import (
 	"trivet/internal/pgsql/altertable"
 	"trivet/internal/pgsql/hint"
 	"trivet/internal/pgsql/namespace"
-	"trivet/internal/pgsql/slip"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
@@ -52,7 +51,7 @@ type migration struct {
 	only     bool            // the statement has ONLY, so partitions do not inherit its change
 	counters uint64          // the number of counters that it has made
 	doubted  []string        // the views that it has warned of
-	slips    []syntax.Slip   // of the statement's own sources
+	written  []string        // the statement's own sources, which may have no slips
 }
 
 // Run executes one statement.
@@ -60,16 +59,15 @@ func Run(s Session, tree *syntax.Tree) (err error) {
 	defer pgsql.Recover(&err)
 	span := tree.Root.Extent()
 	r := &reader{Cursor: syntax.Cursor{Source: tree.Source, Tokens: tree.Tokens[span.From:span.To]},
-		schema: pgsql.Must(s.Schema())}
+		schema: pgsql.Must(s.Schema()), allowsSlips: s.Env().AllowsSlips}
 	execute := parse(r)
-	m := &migration{Session: s, dropping: map[string]bool{}, slips: r.slips}
+	m := &migration{Session: s, dropping: map[string]bool{}}
+	if !r.allowsSlips {
+		m.written = r.written
+	}
 	m.only = slices.ContainsFunc(r.Tokens, func(t syntax.Token) bool { return t.Is("ONLY") })
 	m.requireExtension(r.Tokens)
 	execute(m)
-
-	if m.slips != nil {
-		m.Notice(warning, slip.Warning(m.slips))
-	}
 	return nil
 }
 

@@ -20,7 +20,9 @@ type reader struct {
 	syntax.Cursor
 	schema *schema.Schema // with the session's search path
 	scope  overload.Scope // the columns that are known so far
-	slips  []syntax.Slip  // of the sources so far
+
+	allowsSlips bool     // see [bind.Env.AllowsSlips]
+	written     []string // the sources so far, as they are stored
 }
 
 // rest reads to the end of the statement.
@@ -113,12 +115,19 @@ func (r *reader) name() string {
 	return namespace.Join(name, r.identifier())
 }
 
-// resolved returns an expression or a query of the statement as it is stored: for the home path, and with its
-// slips repaired, so that PostgreSQL loads a dump.
+// resolved returns an expression or a query of the statement as it is stored: for the home path.
 func (r *reader) resolved(source string) string {
-	source, slips := slip.InSource(source)
-	r.slips = append(r.slips, slips...)
-	return overload.ToHome(r.schema, source, r.scope)
+	r.refuseSlip(slip.RefuseSource(source))
+	source = overload.ToHome(r.schema, source, r.scope)
+	r.written = append(r.written, source)
+	return source
+}
+
+// refuseSlip aborts with the error for a slip, which may be nil, unless the statement may have slips.
+func (r *reader) refuseSlip(err error) {
+	if !r.allowsSlips {
+		pgsql.Abort(err)
+	}
 }
 
 // seeTable lets the expressions that follow see the columns of a table with a written name.
@@ -193,7 +202,7 @@ func (r *reader) typeName(words ...string) string {
 	text := r.until(words...)
 	tree := pgsql.Must(syntax.ParsePostgreSQL("SELECT NULL::" + text))
 	if cast, ok := expression(tree).(*syntax.Cast); ok {
-		r.slips = append(r.slips, tree.Slips...)
+		r.refuseSlip(slip.RefuseSource(tree.Source))
 		return r.storedType(namespace.OfType(tree, cast.Type))
 	}
 	fail("42601", "%.60q is not the name of a type", text)
@@ -224,7 +233,7 @@ func (r *reader) storage() (parameters string) {
 		case r.Accept("USING", "heap"), r.Accept("WITHOUT", "OIDS"):
 		case r.Sees("WITH", "("):
 			r.At++
-			parameters = r.parenthesised()
+			parameters = r.storageParameters()
 		case r.Accept("TABLESPACE"), r.Accept("USING", "INDEX", "TABLESPACE"):
 			if name := r.identifier(); name != "pg_default" {
 				fail("42704", "tablespace %q does not exist; omit it, or use pg_default", name)

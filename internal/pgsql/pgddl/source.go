@@ -7,6 +7,7 @@ import (
 
 	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/slip"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
@@ -57,15 +58,24 @@ func (m *migration) bind(source string, temporary bool, f func(bind.Parts, *synt
 		parts := bind.NewParts(b.tree, env)
 		b.sql = parts.Text(f(parts, b.tree))
 		b.references = parts.References()
+		if b.tree.Slips != nil && m.hasWritten(source) { // those that only names and types reveal
+			return b, slip.Refuse(b.tree)
+		}
 		return b, nil
 	}()
 	if e, ok := errors.AsType[*pgsql.Error](err); ok {
-		err = &pgsql.Error{State: e.State, Message: e.Message, Hint: e.Hint}
+		err = &pgsql.Error{State: e.State, Message: e.Message, Hint: e.Hint, Detail: e.Detail}
 	}
 	return pgsql.Must(b, err)
 }
 
 const selectWord = "SELECT "
+
+// hasWritten reports whether a query, or the expression that it selects, is a part of the statement.
+func (m *migration) hasWritten(query string) bool {
+	return slices.Contains(m.written, correction.Unmark(query)) ||
+		slices.Contains(m.written, correction.Unmark(strings.TrimPrefix(query, selectWord)))
+}
 
 func soleExpression(tree *syntax.Tree) syntax.Node {
 	x := expression(tree)
@@ -122,9 +132,6 @@ func (m *migration) bindQuery(source string, isNew, stored bool) bound {
 		columns = p.Result(q, stored)
 		return q
 	})
-	if isNew {
-		m.slips = append(m.slips, b.tree.Slips...)
-	}
 
 	b.columns = columns
 	return b

@@ -6,10 +6,8 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/altertable"
-	"trivet/internal/pgsql/correction"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/routine"
-	"trivet/internal/pgsql/slip"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -40,11 +38,6 @@ func readView(r *reader, c creation) statement {
 // viewSource returns the query to store for a view: it has the names of the columns, and is resolved.
 func (m *migration) viewSource(query string, names []string) string {
 	b := m.bindQuery(query, true, true)
-	if b.tree.Slips != nil { // the reader has repaired only those of the grammar
-		query = correction.Unmark(slip.Repaired(b.tree))
-		b = m.bindQuery(query, true, true)
-	}
-
 	if len(names) > len(b.columns) {
 		fail("42601", "CREATE VIEW specifies more column names than columns")
 	} else if b.tree.Params > 0 {

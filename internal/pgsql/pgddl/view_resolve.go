@@ -1,6 +1,7 @@
 package pgddl
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -120,14 +121,14 @@ func ViewSource(s *schema.Schema, view *schema.Table) string {
 	}
 
 	r, _ := tryResolving(bind.Env{Schema: s}, view)
-	source, _ := slip.InSource(asDefined(view, r)) // earlier releases have stored slips
-	return source
+	return asDefined(view, r)
 }
 
-// asDefined returns the source of a view as it is stored, unless that may now mean something else.
+// asDefined returns the source of a view as it is stored, unless that may now mean something else. The slips that
+// earlier releases have stored are repaired.
 func asDefined(view *schema.Table, r viewdef.Resolution) string {
 	if r.Differs {
-		return r.Source
+		return slip.RepairedSource(r.Source)
 	}
-	return view.Source
+	return cmp.Or(r.Repaired, slip.RepairedSource(view.Source))
 }

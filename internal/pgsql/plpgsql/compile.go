@@ -73,7 +73,7 @@ func (c Compiler) Trigger(t *schema.Table, g *routine.Trigger) (err error) {
 	run := c.begin(r)
 	run.row = routine.RowOf(c.Env.Schema, t)
 	if g.When != "" {
-		when := &query{text: "SELECT " + routine.FromHome(c.Env.Schema, g.When), scope: run.entry}
+		when := &query{text: "SELECT " + routine.FromHome(c.Env.Schema, g.When), scope: run.entry, ofTrigger: true}
 		run.queries = append(run.queries, when)
 	}
 	run.compile()

@@ -42,6 +42,8 @@ type Statement struct {
 	Plan     *bind.Plan   // nil unless the statement reads or changes rows
 	Stable   bool         // see [routine.Routine.IsStable]
 	Prepared any          // for the host's use
+
+	AllowsSlips bool // see [bind.Env.AllowsSlips]
 }
 
 // ErrTermination is the error of COMMIT or ROLLBACK where the transaction cannot end.
@@ -108,8 +110,10 @@ func (in *Interpreter) Do(body string) (err error) {
 	defer pgsql.Recover(&err)
 	requireClosed(body)
 	p := parse(&routine.Routine{Name: "inline_code_block", Procedure: true, Returns: routine.Void,
-		Language: "plpgsql", Body: body}).program
-	f := in.enter(p)
+		Language: "plpgsql", Body: body, RefusesSlips: true})
+	p.refuseSlips()
+
+	f := in.enter(p.program)
 	defer f.leave()
 	f.run()
 	return nil

@@ -3,9 +3,11 @@ package plpgsql
 import (
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 
 	"trivet/internal/pgsql/routine"
+	"trivet/internal/pgsql/slip"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
@@ -24,6 +26,11 @@ func CheckNames(r *routine.Routine, env bind.Env) (err error) {
 	for _, d := range p.declarations {
 		if strings.HasSuffix(strings.ToLower(d.typeName), "rowtype") {
 			requireNames(func() { f.declare(d) })
+		}
+	}
+	for _, q := range p.defaults {
+		if q != nil {
+			requireNames(func() { f.translate(q, env, nil) }, "42883")
 		}
 	}
 	if r.Language != "sql" {
@@ -61,16 +68,27 @@ var missing = regexp.MustCompile(`^(?:relation|column) "(.*)" does not exist$`)
 
 var systemColumns = syntax.NewKeywords("ctid tableoid xmin xmax cmin cmax")
 
-// requireNames calls resolve, and ignores its error unless a table or a column is missing.
-func requireNames(resolve func()) {
+// certainStates are those of errors that PostgreSQL gives too: for the syntax, a literal, a parameter, a type, a schema.
+var certainStates = syntax.NewKeywords("42601 22P02 42P02 42704 3F000")
+
+// requireNames calls resolve, and ignores its error unless PostgreSQL is certain to give it too, or it has one of
+// the further states.
+func requireNames(resolve func(), states ...string) {
 	err := func() (err error) {
 		defer pgsql.Recover(&err)
 		resolve()
 		return nil
 	}()
-	if e, ok := errors.AsType[*pgsql.Error](err); !ok {
+
+	e, ok := errors.AsType[*pgsql.Error](err)
+	if !ok {
 		pgsql.Abort(err)
-	} else if name := missing.FindStringSubmatch(e.Message); name != nil && !systemColumns.Has(name[1]) {
+		return
+	}
+
+	name := missing.FindStringSubmatch(e.Message)
+	isMissing := name != nil && !systemColumns.Has(name[1]) || strings.HasPrefix(e.Message, "missing FROM-clause entry")
+	if isMissing || slip.Is(e) || certainStates.Has(e.State) || slices.Contains(states, e.State) {
 		pgsql.Abort(unplaced(e))
 	}
 }

@@ -16,15 +16,16 @@ var dataVerbs = syntax.NewKeywords("SELECT VALUES TABLE WITH ( INSERT UPDATE DEL
 
 // query is a statement in SQL, or SELECT followed by an expression.
 type query struct {
-	text     string
-	offset   int // in the body
-	added    int // the length of what precedes the body's text
-	scope    *declaration
-	variable *declaration // set if the expression is nothing but this variable
-	firstRow bool         // PostgreSQL computes only its first row
-	computed bool         // its value is the text of EXECUTE
-	plan     *plan
-	spread   *query // selects the fields of the expression ROW(…)
+	text      string
+	offset    int // in the body
+	added     int // the length of what precedes the body's text
+	scope     *declaration
+	variable  *declaration // set if the expression is nothing but this variable
+	firstRow  bool         // PostgreSQL computes only its first row
+	computed  bool         // its value is the text of EXECUTE
+	ofTrigger bool         // it is the condition of a trigger, which may be older than the function
+	plan      *plan
+	spread    *query // selects the fields of the expression ROW(…)
 }
 
 // all is the number of rows to keep of a result that is needed whole.

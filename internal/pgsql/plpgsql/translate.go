@@ -74,7 +74,8 @@ var errExpanded = errors.New("the text has changed")
 // translate translates a query. If given is not nil, $1 and so on have those types, and do not stand
 // for the routine's parameters.
 func (f *frame) translate(q *query, env bind.Env, given []types.Type) *plan {
-	p := &plan{Statement: Statement{Text: q.text, Params: given}, verb: syntax.Verb(q.text), env: env,
+	env.AllowsSlips = f.allowsSlips(q)
+	p := &plan{Statement: Statement{Text: q.text, Params: given, AllowsSlips: env.AllowsSlips}, verb: syntax.Verb(q.text), env: env,
 		rows: map[int][]routine.Field{}}
 	p.Stable = f.IsStable(env.Schema)
 	t := &translator{plan: p, f: f, scope: q.scope, numbers: map[input]int{}}

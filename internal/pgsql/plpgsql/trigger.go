@@ -54,7 +54,7 @@ func (in *Interpreter) table(name string) *table {
 		}
 		compiled := &trigger{Trigger: g, program: compile(s, r)}
 		if g.When != "" {
-			compiled.when = &query{text: "SELECT " + routine.FromHome(s, g.When), scope: compiled.program.entry}
+			compiled.when = &query{text: "SELECT " + routine.FromHome(s, g.When), scope: compiled.program.entry, ofTrigger: true}
 		}
 		if g.Args != nil {
 			compiled.argv = types.ArrayOf(g.Args)

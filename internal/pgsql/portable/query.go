@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/slip"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -65,7 +66,7 @@ func (d *Database) View(t *schema.Table) (string, error) {
 			Message: fmt.Sprintf("PostgreSQL cannot hold view %q: it has %v", t.Name, v.err),
 			Hint:    "change or drop the view, or leave it out with pg_dump --exclude-table"}
 	}
-	return v.sql, v.err
+	return slip.RepairedSource(v.sql), v.err // SQLite takes a join without a condition
 }
 
 func (d *Database) view(t *schema.Table) *view {

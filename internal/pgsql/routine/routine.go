@@ -29,6 +29,9 @@ type Routine struct {
 	SearchPath []string `json:"search_path,omitempty"`
 	Comment    string   `json:"comment,omitempty"`
 
+	// RefusesSlips is not set in a routine of release 0.7.0 or earlier, whose body keeps its answers.
+	RefusesSlips bool `json:"refuses_slips,omitempty"`
+
 	Aggregate *Aggregate `json:"aggregate,omitempty"`
 }
 

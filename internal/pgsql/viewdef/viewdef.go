@@ -18,6 +18,8 @@ import (
 type Resolution struct {
 	Source string
 	SQL    string // the translation of the source as it was written
+	// Repaired is the source as it was written, with its slips repaired. It is empty if there are none.
+	Repaired string
 	// Differs is set if the source as it was written may now mean something else.
 	Differs bool
 	// Doubt, if set, names a part whose meaning cannot be recovered, and the remedy. Source has that part
