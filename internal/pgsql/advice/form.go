@@ -41,6 +41,8 @@ var statementForms = []form{
 	{`^(INSERT OR \w+|REPLACE) INTO\b`, upsert, ""},
 	{`\bAUTO_INCREMENT\b|\bIDENTITY \( \d`, identity, "write id INTEGER PRIMARY KEY"},
 	{`\bAUTOINCREMENT\b`, identity, ""},
+	{`^CREATE VIRTUAL TABLE\b`, "virtual tables are SQLite's: add a database with --dialect sqlite", ""},
+	{`^(CREATE|ALTER) TABLE .*\w (DATETIME|BLOB)\b`, "write timestamp for DATETIME, and bytea for BLOB", ""},
 	{`^ALTER TABLE \S+ (MODIFY|CHANGE)\b`, "write ALTER COLUMN name TYPE type, or RENAME COLUMN old TO new", ""},
 	{`\bINTERVAL \d+ [A-Z]`, "write the interval in quotes, like interval '7 days'", "write date(day, '+7 days')"},
 	{` (REGEXP|RLIKE) `, "write ~ to match a regular expression", ""},

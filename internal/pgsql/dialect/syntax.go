@@ -48,7 +48,7 @@ func numbered(t syntax.Token) bool { return t.Kind == syntax.Parameter && len(t.
 
 func onlySQLite(t syntax.Token) *pgsql.Error {
 	err := pgsql.Errorf("42601", "syntax error at or near %.40q", t.Text)
-	err.Hint = "this database has the dialect postgresql, and takes no SQL of SQLite"
+	err.Hint = "this database has the dialect postgresql, and takes no SQL of SQLite; for that, add a database with --dialect sqlite"
 	return err
 }
 
