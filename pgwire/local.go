@@ -14,6 +14,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/mailview"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
@@ -45,6 +46,10 @@ func (srv *Server) Translate(raw storage.SQLSession, user storage.SQLUser, login
 
 	if user.TimeZone != "" {
 		s.settings["timezone"] = user.TimeZone
+	}
+
+	if name == storage.MailDatabase {
+		s.settings[mailview.DialectSetting] = user.MailDialect
 	}
 
 	s.local = &local{session: s, auto: user.Translated}
@@ -112,7 +117,7 @@ func (l *local) Describe(ctx context.Context, sql string) (d storage.SQLDescript
 	d.Rest = rest
 	d.Parameters = text.Positional
 	d.Named = text.Names
-	return d, localError(err, text)
+	return d, localError(l.session.withDialectHint(err), text)
 }
 
 // Run implements [storage.SQLSession].
@@ -137,7 +142,7 @@ func (l *local) Run(
 	out.Text = in.SQL[:len(in.SQL)-len(rest)]
 	out.Warning = strings.Join(l.warnings, "; ")
 	l.warnings = nil
-	return out, rest, localError(err, text)
+	return out, rest, localError(l.session.withDialectHint(err), text)
 }
 
 var changingTags = syntax.NewKeywords("INSERT UPDATE DELETE MERGE")

@@ -261,9 +261,6 @@ func (s *session) sqlUser() storage.SQLUser {
 		Untranslated: true, Mail: s.readsMail}
 }
 
-// shells are the applications in which people type their statements.
-var shells = []string{"psql", "trivet sql"}
-
 // openSQL opens a session of storage on the client's database.
 func (s *session) openSQL(consistency storage.Consistency) (storage.SQLSession, error) {
 	if s.confined { // sqlUser lacks the confinement
@@ -271,8 +268,7 @@ func (s *session) openSQL(consistency storage.Consistency) (storage.SQLSession, 
 	}
 
 	user := s.sqlUser()
-	user.MailDialect = s.settings[mailview.DialectSetting]
-	user.Warnings = s.readsMail && slices.Contains(shells, s.settings["application_name"]) // an import reads no mail
+	user.MailDialect = s.mailDialect()
 	return s.server.cfg.Databases.OpenSQL(s.server.ctx, user, s.database, consistency)
 }
 

@@ -239,3 +239,31 @@ func TestHelpSaysWhichAddressesKeepTheirCase(t *testing.T) {
 		{warns + "view IN ('email', 'my_email')", "0"},
 	})
 }
+
+func TestMailDialectOfDrivers(t *testing.T) {
+	t.Parallel()
+	f, _, _ := withMail(t, "auto")
+	const like = "SELECT count(*) FROM message WHERE subject LIKE 'FOR %'"
+	const flag = "SELECT count(*) FROM message WHERE seen = 0"
+	for _, c := range []struct {
+		database, options string
+		steps             [][2]string
+	}{
+		{"mail", "", [][2]string{{"SHOW trivet.dialect", "postgresql"}, {like, "2"}, {flag, "42883"},
+			{"SET trivet.dialect = sqlite", "55P02"}, {"SET trivet.dialect = postgresql", ""}, {like, "0"},
+			{"RESET trivet.dialect", ""}, {like, "2"}}},
+		{"mail.postgresql", "", [][2]string{{like, "0"}}},
+		{"mail", "options=-cmail.dialect=postgresql", [][2]string{{like, "0"}}},
+		{"mail", "options=-ctrivet.dialect=postgresql", [][2]string{{like, "0"}}},
+		{"mail", "options=-cmail.dialect=sqlite", [][2]string{{like, "2"}, {flag, "2"}, {"SELECT current_date - 30", "42804"}}},
+		{"mail", "options=-ctrivet.dialect=sqlite", [][2]string{{like, "2"}, {flag, "2"}}},
+		{"mail", "options=-cmail.dialect=auto", [][2]string{{like, "2"}, {flag + " AND received > now() - interval '1 day'", "2"}}},
+		{"shop", "", [][2]string{{"SELECT mailbox FROM mail.email GROUP BY 1", "0A000"},
+			{"SELECT count(*) FROM mail.email WHERE received > current_date - 30 AND from_address ~~ 'CY%'", "1"},
+			{"SELECT count(*) FROM customer c JOIN mail.email m ON upper(c.email)::text = m.from_address", "1"}}},
+	} {
+		conn := must(f.connect("ann", c.database, c.options))
+		expectValues(t, conn, c.steps)
+		conn.Close(t.Context())
+	}
+}

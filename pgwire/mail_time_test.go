@@ -3,14 +3,12 @@ package pgwire
 import (
 	"strings"
 	"testing"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 func TestMailTimesInAuto(t *testing.T) {
 	t.Parallel()
 	f, shop, _ := withMail(t, "auto")
-	mail := must(f.connect("ann", "mail", ""))
+	mail := must(f.connect("ann", "mail", "options=-cmail.dialect=auto"))
 	defer mail.Close(t.Context())
 
 	for _, source := range []string{
@@ -30,33 +28,11 @@ func TestMailTimesInAuto(t *testing.T) {
 	}
 
 	expectValues(t, mail, [][2]string{
+		{"SELECT received AT TIME ZONE trim('Asia/Tokyo') FROM message", "0A000"},
+		{"SELECT received AT TIME ZONE 'UTC' AT TIME ZONE trim('Asia/Tokyo') > received FROM message", "t"},
 		{"SELECT last - first FROM thread LIMIT 1", "00:00:00"},
 		{"SELECT count(*) FROM thread WHERE last + interval '3 hours' - first > interval '1 hour'", "2"},
 		{"SELECT pg_typeof(first) FROM thread LIMIT 1", "text"},
 		{"SELECT pg_typeof(received) FROM message LIMIT 1", "timestamp without time zone"},
 	})
-}
-
-func TestMailTimesWarnOfUTC(t *testing.T) {
-	t.Parallel()
-	_, shop, _ := withMail(t, "auto")
-	var got string
-	config := shop.Config().Config
-	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { got += n.Message }
-	c := must(pgconn.ConnectConfig(t.Context(), &config))
-	defer c.Close(t.Context())
-	must(c.Exec(t.Context(), "SET TIME ZONE 'Asia/Bangkok'").ReadAll())
-
-	for sql, want := range map[string]bool{
-		"received::date": true, "received::timestamp::date": true, "extract(hour FROM received)": true, "date_trunc('day', received)": true,
-		"to_char(received, 'HH24')": true, "received AT TIME ZONE trim('Asia/Tokyo')": true,
-		"received": false, "extract(epoch FROM received)": false, "received::timestamptz::date": false,
-		"(received AT TIME ZONE 'Asia/Bangkok')::date": false,
-	} {
-		got = ""
-		must(c.Exec(t.Context(), "SELECT "+sql+" FROM mail.message").ReadAll())
-		if strings.Contains(got, "in UTC") != want {
-			t.Errorf("%s: got %q, want a warning: %v", sql, got, want)
-		}
-	}
 }

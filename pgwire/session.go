@@ -413,7 +413,7 @@ func (s *session) sendReady() error {
 func (s *session) fail(err error) {
 	s.ahead = lookahead{}
 	s.abort()
-	s.send(errorResponse("ERROR", err))
+	s.send(errorResponse("ERROR", s.withDialectHint(err)))
 }
 
 // fatal sends the error with which the session ends.

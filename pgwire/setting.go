@@ -117,7 +117,7 @@ func (s *session) setPostgreSQL(tokens []syntax.Token, local bool) error {
 func (s *session) validateSetting(name, value string) (string, error) {
 	if name == mailview.DialectSetting && s.database == storage.MailDatabase && value != s.initialSettings[name] {
 		return "", &pgsql.Error{State: "55P02", Message: name + " cannot be changed in a session",
-			Hint: "for PostgreSQL's dialect, connect to the database " + mailview.PostgreSQLDatabase}
+			Hint: "connect with options=-c" + name + "=" + value}
 	}
 
 	if name == "trivet.dialect" {

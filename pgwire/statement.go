@@ -86,6 +86,8 @@ type translation struct {
 	declaredParams []types.Type
 	tree           *syntax.Tree // nil: it was not parsed, and goes to SQLite unchanged
 	parseErr       *pgsql.Error // the syntax error if parsing failed
+
+	mailDefault bool // see [bind.Env]
 }
 
 func (t *translation) definition() *syntax.Definition {
@@ -171,7 +173,8 @@ func (e *executor) dialect() pgsql.Dialect {
 // isCurrent reports whether t was made for the session's present dialect, schema and time zone.
 func (e *executor) isCurrent(t *translation) bool {
 	// dialect comes first, because it puts e.schema on the current search path.
-	return t != nil && t.dialect == e.dialect() && (t.schema == nil || t.schema == e.schema) && t.zone == e.Zone()
+	return t != nil && t.dialect == e.dialect() && (t.schema == nil || t.schema == e.schema) && t.zone == e.Zone() &&
+		t.mailDefault == e.session.inMailDefault()
 }
 
 // translate translates a statement for the cached schema.
@@ -217,7 +220,7 @@ func (e *executor) read(stmt *statement) (t *translation, err error) {
 	defer e.session.contain(&err)
 
 	t = &translation{Plan: bind.Plan{SQL: stmt.Text}, dialect: e.dialect(), zone: e.Zone(),
-		declaredParams: stmt.declaredParams}
+		declaredParams: stmt.declaredParams, mailDefault: e.session.inMailDefault()}
 	if dataVerbs.Has(stmt.Verb) {
 		if t.schema, err = e.Schema(); err != nil {
 			return nil, err
@@ -245,7 +248,11 @@ func (e *executor) read(stmt *statement) (t *translation, err error) {
 	}
 
 	env := bind.Env{Schema: t.schema, Dialect: t.dialect, Zone: t.zone, Constants: e.session.constants,
-		System: e.catalog, Mail: e.mailViews(), AllowsSlips: stmt.allowsSlips}
+		System: e.catalog, Mail: e.mailViews(), MailDefault: t.mailDefault, AllowsSlips: stmt.allowsSlips}
+	if t.tree, err = env.WithAnyCopy(t.tree); err != nil {
+		return nil, err
+	}
+
 	plan, err := bind.Statement(t.tree, env, stmt.declaredParams)
 	if err != nil {
 		return nil, err

@@ -1,9 +1,6 @@
 package pgwire
 
 import (
-	"slices"
-
-	"trivet/internal/pgsql/mailview"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -19,7 +16,7 @@ func (e *executor) byTemplate(stmt *statement) (*translation, []storage.SQLValue
 	}
 
 	text, keys := stmt.Template()
-	if keys == nil || slices.Contains(keys, storage.SQLValue(mailview.Inbox)) { // the warning must see that name
+	if keys == nil {
 		return nil, nil
 	}
 

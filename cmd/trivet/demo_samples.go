@@ -17,7 +17,6 @@ import (
 
 	"trivet/internal/node/demodns"
 	"trivet/internal/pgsql/dialect"
-	"trivet/internal/pgsql/mailview"
 	"trivet/node/antispam"
 	"trivet/node/clock"
 	"trivet/node/config"
@@ -111,7 +110,7 @@ func (d demoInfo) sqlCommands(dir datadir.Dir) []string {
 		fmt.Sprintf("%s database add --data %s shop", os.Args[0], dir)}
 	if address, ok := d.Listen[config.ListenSQL]; ok {
 		if host, port, err := net.SplitHostPort(address); err == nil {
-			for _, database := range []string{demoDatabase, mailview.PostgreSQLDatabase} {
+			for _, database := range []string{demoDatabase, storage.MailDatabase} {
 				try = append(try, fmt.Sprintf("PGPASSWORD='%s' psql 'host=%s port=%s user=%s dbname=%s'",
 					d.Accounts[0].Password, host, port, d.Accounts[0].Address, database))
 			}

@@ -15,6 +15,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
+	"trivet/internal/pgsql/dialect"
 	"trivet/internal/storage/question"
 	"trivet/node/config"
 	"trivet/node/manage"
@@ -45,7 +46,7 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVarP(&o.database, "database", "d", "",
 		"database; may be omitted if there is only one")
-	flags.StringVar(&o.dialect, "dialect", "", "with -d mail: postgresql or sqlite")
+	flags.StringVar(&o.dialect, "dialect", "", "with -d mail: sqlite, auto, or postgresql, whose LIKE heeds case")
 	flags.StringArrayVarP(&o.commands, "command", "c", nil,
 		"statements to run, instead of reading standard input; may be repeated")
 	flags.StringVar(&o.query, "query", "", "built-in query on mail; list: show them all")
@@ -154,6 +155,9 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 	if o.query != "" && o.database == "" {
 		o.database = storage.MailDatabase
 	}
+	if o.query != "" && o.database == storage.MailDatabase {
+		o.dialect = builtInDialect
+	}
 
 	if o.database == "" && o.connect != "" {
 		return config.Usagef("name the database with -d")
@@ -239,6 +243,9 @@ func sqlTarget(c *cli.Invocation, o sqlOptions, password string) transfer.SQLTar
 		Notices:      c.Err,
 	}
 }
+
+// builtInDialect is the dialect of the built-in queries. Scripts rely on its formats.
+const builtInDialect = dialect.Auto
 
 // listQueries is the value of --query that lists the built-in queries.
 const listQueries = "list"

@@ -153,13 +153,13 @@ func (s *sqlShell) connect(ctx context.Context, name string) error {
 // runMailQuery runs a built-in mail query, on a temporary connection if the session uses another
 // database or dialect.
 func (s *sqlShell) runMailQuery(ctx context.Context, name string, set []string) error {
-	if s.options.database == storage.MailDatabase && s.options.dialect == "" || name == listQueries {
+	if s.options.database == storage.MailDatabase && s.options.dialect == builtInDialect || name == listQueries {
 		return s.runNamedQuery(ctx, name, set)
 	}
 
 	mail := *s
 	mail.options.database = storage.MailDatabase
-	mail.options.dialect = ""
+	mail.options.dialect = builtInDialect
 
 	var err error
 	if mail.conn, err = connectSQL(ctx, s.cli, mail.options, s.password); err != nil {

@@ -38,7 +38,7 @@ type scheduleChange struct {
 	Zone    string   `json:"zone" help:"time zone, such as Europe/Berlin; at first UTC"`
 	To      []string `json:"to" help:"recipient, in place of the account itself"`
 	SQL     string   `json:"sql" help:"save this query under the name first"`
-	Dialect string   `json:"dialect" help:"of the query: auto or sqlite, in mail also postgresql; at first that of 'trivet sql'"`
+	Dialect string   `json:"dialect" help:"of the query: auto or sqlite, in mail also postgresql or mail; at first that of 'trivet sql'"`
 	IfRows  *bool    `json:"if_rows" help:"send only a result that has rows"`
 	Paused  *bool    `json:"paused" help:"pause the schedule; with =false, resume it"`
 }

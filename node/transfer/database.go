@@ -14,11 +14,13 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/imap/migrate"
+	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/mailview"
 	"trivet/internal/storage/importtrial"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
+	"trivet/pgsql"
 	"trivet/storage"
 	"trivet/storage/sqlfile"
 )
@@ -85,7 +87,9 @@ func (t SQLTarget) Open(ctx context.Context) (*pgconn.PgConn, error) {
 	if !t.Mail {
 		config.RuntimeParams[mailview.Setting] = "off"
 	}
-	if t.MailDialect != "" {
+	if t.MailDialect == dialect.Auto && t.Database == storage.MailDatabase { // older releases take only this spelling
+		config.RuntimeParams["trivet.dialect"] = string(pgsql.Mixed)
+	} else if t.MailDialect != "" {
 		config.RuntimeParams[mailview.DialectSetting] = t.MailDialect
 	}
 	if t.Linearizable {

@@ -22,6 +22,8 @@ type Env struct {
 	System    System            // nil if there is no system catalogue
 	// Mail, if set, returns the named mail view, or nil.
 	Mail func(name string) *schema.Table
+	// MailDefault is set in the default dialect of the database mail, whose LIKE ignores case.
+	MailDefault bool
 	// Variable, if set, returns the number and the type of the parameter that a name in a function
 	// stands for, or 0. isColumn says whether a column has that name too.
 	Variable func(n *syntax.Name, isColumn bool) (number int, t types.Type)

@@ -70,9 +70,7 @@ func (b looseTyping) plainCast(n *syntax.Cast) value {
 		b.checkCatalogType(n)
 	}
 
-	if to.Is(types.Date, types.Time) {
-		b.warnOfUTC(v)
-	} else if to.IsMoment() {
+	if to.IsMoment() && !to.Is(types.Date) {
 		v = v.asTime()
 	}
 

@@ -206,7 +206,6 @@ func (b *binder) substring(c invocation) value {
 // onTimes binds the functions of dates and times under loose typing, and reports whether it has handled
 // the call. For age(a, b) it converts both arguments to local time, and reports false.
 func (b *binder) onTimes(c invocation) (value, bool) {
-	b.warnOfUTC(c.calendarArgument())
 	switch c.name {
 	case "now", "transaction_timestamp", "statement_timestamp", "clock_timestamp",
 		"current_timestamp":

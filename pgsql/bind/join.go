@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
@@ -259,6 +260,10 @@ func (b *binder) mergeColumns(s *syntax.Source, x, y match) (c column, test stri
 	case s.Right:
 		c.sql = right
 		c.owner = y.relation
+	}
+
+	if c.address = x.address && y.address; x.address != y.address {
+		left = "(" + left + ") COLLATE " + mailview.AddressCollation
 	}
 	return c, left + " = " + right
 }

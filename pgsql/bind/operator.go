@@ -229,8 +229,12 @@ func sortKey(t types.Type) string {
 // match returns the SQL for a pattern matching operator, or "" if SQLite's own applies.
 func (b *binder) match(n *syntax.Binary, x value, operands []string) (sql string) {
 	op, not := strings.CutPrefix(n.Op, "!")
-	switch {
-	case op == "~~", op == "LIKE" && (b.sessionIsPostgreSQL() || x.isStrict()):
+	if op == "LIKE" && (b.sessionIsPostgreSQL() || x.isStrict()) {
+		op = "~~"
+	}
+
+	switch op = b.matchOperator(op, x); {
+	case op == "~~":
 		sql = call("like", operands...)
 	case op == "~~*", op == "ILIKE":
 		sql = call("ilike", operands...)

@@ -203,10 +203,6 @@ func renamed(columns []column, names []string) []column {
 // statement run there. Under PostgreSQL's rules an unknown table aborts.
 func (b *binder) lookupTable(n *syntax.Name) ([]column, *schema.Table) {
 	if t := b.mailView(n); t != nil {
-		if b.parsedAsPostgreSQL() && b.plan.Warning == "" && strings.HasSuffix(t.Name, "email") { // otherwise the session warns
-			b.spend(len(b.tree.Tokens))
-			b.plan.Warning = mailview.Warning(b.tree.Tokens)
-		}
 		return b.columnsOf(t), t
 	}
 	if t := b.userTable(n); t != nil {
@@ -340,7 +336,7 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 
 		columns = append(columns, column{value: v, hidden: c.Hidden})
 	}
-	b.markMailTimes(t, columns)
+	b.markMailColumns(t, columns)
 
 	if t.RelKind() == "v" && columns != nil {
 		b.views[t] = view{} // ends the recursion for a circular view, which SQLite rejects

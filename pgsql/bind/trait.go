@@ -2,9 +2,9 @@ package bind
 
 import (
 	"regexp"
-	"strings"
 
 	"trivet/internal/pgsql/mailview"
+	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -20,6 +20,8 @@ type traits struct {
 	wholeField bool
 	// mailTime marks a time of the mail views, which is in UTC although its type has no zone.
 	mailTime bool
+	// address marks an address of the mail views, which compares without case.
+	address bool
 }
 
 // traitsOf returns the traits that any of the values has.
@@ -28,6 +30,7 @@ func traitsOf(values ...value) (t traits) {
 		t.fractional = t.fractional || v.fractional
 		t.wholeField = t.wholeField || v.wholeField
 		t.mailTime = t.mailTime || v.mailTime
+		t.address = t.address || v.address
 	}
 	return t
 }
@@ -59,11 +62,11 @@ func callTraits(c invocation) traits {
 }
 
 // inMail reports whether the database is that of the mail views, where they need no schema.
-func (b *binder) inMail() bool { return b.Constants["current_database"] == mailview.Schema }
+func (env Env) inMail() bool { return env.Constants["current_database"] == mailview.Schema }
 
-// markMailTimes marks the times among the columns of t, if t is a mail view. The declaration decides,
+// markMailColumns marks the times and addresses among the columns of t, if t is a mail view. The declaration decides,
 // because the computed columns of the view thread have no such type in SQLite.
-func (b *binder) markMailTimes(t *schema.Table, columns []column) {
+func (b *binder) markMailColumns(t *schema.Table, columns []column) {
 	if t.Kind != mailview.Schema && b.inMail() && b.Mail != nil {
 		t = b.Mail(t.Name)
 	}
@@ -72,11 +75,9 @@ func (b *binder) markMailTimes(t *schema.Table, columns []column) {
 	}
 
 	for _, declared := range t.Columns {
-		if !declared.Type.Is(types.Timestamp) {
-			continue
-		}
 		if c := b.find(columns, declared.Name); c != nil {
-			c.mailTime = true
+			c.mailTime = declared.Type.Is(types.Timestamp)
+			c.address = mailview.IsAddress(declared.Name)
 		}
 	}
 }
@@ -93,33 +94,12 @@ var namesOfUTC = regexp.MustCompile(`(?i)^(etc/)?(utc?|uct|gmt|z|zulu|universal|
 
 // leavesUTC reports whether x AT TIME ZONE zone converts a time of the mail views to another zone.
 // UTC itself only labels the time, so that a second AT TIME ZONE converts it. A computed zone could
-// mean either, and gets a warning.
+// mean either, and is refused.
 func (b *binder) leavesUTC(x, zone value) bool {
 	name, isConstant := zone.constant.(string)
 	if x.mailTime && !isConstant {
-		b.plan.Warning = "AT TIME ZONE with a computed zone reads a time of the mail views as local, " +
-			"but it is in UTC; write AT TIME ZONE 'UTC' AT TIME ZONE …"
+		b.check(zone.node, pgsql.Unsupported("a computed zone for a time of the mail views in the dialect auto",
+			"write AT TIME ZONE 'UTC' AT TIME ZONE …"))
 	}
-	return x.mailTime && isConstant && !namesOfUTC.MatchString(name)
-}
-
-// warnOfUTC warns a session outside UTC that the day or hour of x ignores its time zone.
-func (b *binder) warnOfUTC(x value) {
-	if x.mailTime && !x.IsZoned() && b.Zone != nil {
-		b.plan.Warning = "days and hours of the mail views are in UTC, not in the session's time zone; " +
-			"write (… AT TIME ZONE " + literal(b.Zone.String()) + ")"
-	}
-}
-
-// calendarArgument returns the argument whose day or hour a call reads, or an empty value.
-func (c invocation) calendarArgument() value {
-	switch c.name {
-	case "to_char":
-		return c.arg(0)
-	case "extract", "date_part", "date_trunc":
-		if len(c.args) == 2 && !strings.EqualFold(types.String(c.args[0].constant), "epoch") {
-			return c.args[1]
-		}
-	}
-	return value{}
+	return x.mailTime && !namesOfUTC.MatchString(name)
 }

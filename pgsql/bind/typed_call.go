@@ -252,6 +252,7 @@ func (b *binder) pgfuncCall(c invocation) (value, bool) {
 		return b.searchIgnoringCase(c), true
 	case pgfunc.Exists(c.name):
 		b.supplyYear(c)
+		b.checkStart(c)
 		return b.overloaded(c, c.name, c.args...), true
 	case to.Known() && to.Info().Name == c.name && len(c.args) == 1 && !to.IsReference() &&
 		pgfunc.CastContext(c.args[0].Type, to) != pgfunc.Never:

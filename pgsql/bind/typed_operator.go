@@ -176,7 +176,14 @@ func (b *binder) operator(n *syntax.Binary, x, y value) value {
 	}
 
 	name, negated := operatorName(n)
-	v := b.overloaded(n, name, args...)
+	name = b.matchOperator(name, x)
+
+	var v value
+	if strings.HasPrefix(name, "~~") && b.inMail() && b.hasExactTypes() {
+		v = b.likeInMail(n, name, args)
+	} else {
+		v = b.overloaded(n, name, args...)
+	}
 	if negated {
 		b.Wrap("(NOT ", n, ")")
 	}
@@ -311,6 +318,7 @@ func (b exactTyping) compareScalars(values []value, order bool) {
 			b.rewrite(v, b.rank(enum))
 		}
 	}
+	b.compareAsAddresses(values)
 }
 
 // comparedAsDates compares columns of dates with timestamps without converting those columns, so that
@@ -373,7 +381,7 @@ func (b exactTyping) quantified(n *syntax.Quantified) value {
 		x = b.coerce(x, text)
 
 		var result types.Type
-		if test, result = b.operation(name, operand{b.sql(x), x.Type}, element); !result.Is(types.Bool) {
+		if test, result = b.operation(b.matchOperator(name, x), operand{b.sql(x), x.Type}, element); !result.Is(types.Bool) {
 			b.slip(n, "42809", n.Op+" is no comparison, which ANY and ALL need", "correct the operator")
 		}
 		if negated {
@@ -417,7 +425,9 @@ func (b *binder) arrayOperands(n *syntax.Quantified, x, array value) (value, val
 
 	x = b.rules.packRow(x, array.Element(), pgfunc.Implicit)
 	t := b.comparedAs([]value{x, {Type: array.Element()}}, false)
-	return b.converted(x, t, pgfunc.Implicit), b.converted(array, t.Array(), pgfunc.Implicit)
+	converted := b.converted(x, t, pgfunc.Implicit)
+	b.compareAsAddresses([]value{x, {}})
+	return converted, b.converted(array, t.Array(), pgfunc.Implicit)
 }
 
 // elementList returns the elements of a constant array as a list for IN. t is their type.

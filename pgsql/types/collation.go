@@ -84,6 +84,9 @@ func comparePadded(a, b string) int {
 }
 
 func compareFolded(a, b string) int {
+	if a == b {
+		return 0
+	}
 	return strings.Compare(unicode15.Lower(a), unicode15.Lower(b))
 }
 

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unsafe"
 
+	"trivet/internal/base/unicode15"
+	"trivet/internal/pgsql/mailview"
 	"trivet/internal/storage/cptr"
 	"trivet/internal/storage/cvalue"
 	"trivet/internal/storage/sqliteos"
@@ -50,6 +52,7 @@ func newModule(create uintptr) uintptr {
 	module.FxEof = cptr.OfFunc(endOfScan)
 	module.FxColumn = cptr.OfFunc(columnOfScan)
 	module.FxRowid = cptr.OfFunc(rowidOfScan)
+	module.FxFindFunction = cptr.OfFunc(findFunction)
 	return pointer
 }
 
@@ -121,7 +124,7 @@ func disconnectTable(tls *libc.TLS, pointer uintptr) int32 {
 // tableOps are the comparisons that are passed to a table.
 var tableOps = map[uint8]Op{lib.SQLITE_INDEX_CONSTRAINT_EQ: OpEqual, lib.SQLITE_INDEX_CONSTRAINT_LT: OpLess, lib.SQLITE_INDEX_CONSTRAINT_LE: OpAtMost,
 	lib.SQLITE_INDEX_CONSTRAINT_GT: OpGreater, lib.SQLITE_INDEX_CONSTRAINT_GE: OpAtLeast,
-	lib.SQLITE_INDEX_CONSTRAINT_LIKE: OpLike, lib.SQLITE_INDEX_CONSTRAINT_GLOB: OpGlob}
+	lib.SQLITE_INDEX_CONSTRAINT_LIKE: OpLike, lib.SQLITE_INDEX_CONSTRAINT_FUNCTION: OpLike, lib.SQLITE_INDEX_CONSTRAINT_GLOB: OpGlob}
 
 // tableSize is the assumed number of rows of a table.
 const tableSize = 1e6
@@ -170,6 +173,12 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 		if column.Argument && c.Fusable == 0 && op == OpEqual {
 			return lib.SQLITE_CONSTRAINT // another join order supplies the argument
 		}
+		if column.Several && op == OpEqual && !sqliteos.Joins(infoPointer, c) {
+			op = OpHas
+		}
+		if c.Fusable == 0 && op == OpHas {
+			return lib.SQLITE_CONSTRAINT // SQLite also asks for a plan without IN
+		}
 		if c.Fusable == 0 {
 			continue
 		}
@@ -181,7 +190,7 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 			missing--
 		case column.Key == 0 && !column.Argument:
 			unkeyed *= unkeyedKeeps
-		case op == OpEqual:
+		case op == OpEqual, op == OpHas, op == OpIn:
 			rows *= column.Key
 		default:
 			rows *= rangeKeeps
@@ -259,7 +268,15 @@ func passedAs(tls *libc.TLS, info uintptr, i int32, column TableColumn, op Op) (
 		collation = strings.ToUpper(libc.GoString(name))
 	}
 
+	if column.Caseless && op == OpEqual && (collation == "NOCASE" || strings.EqualFold(collation, mailview.AddressCollation)) {
+		collation = "BINARY" // both sides are in lower case
+	}
+
 	switch {
+	case op == OpHas && lib.Xsqlite3_vtab_in(tls, info, i, 1) != 0:
+		return OpIn, true
+	case op == OpHas:
+		return op, true
 	case op == OpLike || op == OpGlob:
 		return op, column.Searchable
 	case column.Key > 0 || column.Argument:
@@ -269,7 +286,7 @@ func passedAs(tls *libc.TLS, info uintptr, i int32, column TableColumn, op Op) (
 	case lib.Xsqlite3_vtab_in(tls, info, i, -1) != 0: // not a scan for each value
 		whole := column.Searchable && collation == "BINARY"
 		return OpIn, whole && lib.Xsqlite3_vtab_in(tls, info, i, 1) != 0
-	case collation == "NOCASE":
+	case collation == "NOCASE", strings.EqualFold(collation, mailview.AddressCollation):
 		return OpEqualFold, true
 	}
 	return op, collation == "BINARY"
@@ -311,6 +328,9 @@ func filterScan(tls *libc.TLS, cursor uintptr, plan int32, text uintptr, argc in
 		c, value := &q.Constraints[i], *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv))
 		if c.Op != OpIn {
 			c.Value = cvalue.Copy(tls, value)
+			if s.at.table.Columns[c.Column].Caseless && c.Op == OpEqual {
+				c.Value = inLowerCase(c.Value)
+			}
 			continue
 		}
 
@@ -378,8 +398,17 @@ func columnOfScan(tls *libc.TLS, cursor, result uintptr, column int32) int32 {
 	if err != nil {
 		return s.at.set.failed(err)
 	}
-	if text, ok := value.(string); ok && source != nil {
-		value = strings.ToLower(text)
+	if source != nil || s.at.table.Columns[column].Caseless {
+		value = inLowerCase(value)
 	}
 	return cvalue.SetResult(tls, result, value)
+}
+
+func inLowerCase(value Value) Value {
+	if text, ok := value.(string); ok {
+		if lower := unicode15.Lower(text); lower != text {
+			return lower
+		}
+	}
+	return value
 }

@@ -9,6 +9,7 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
+	"trivet/internal/pgsql/mailview"
 	"trivet/internal/storage/cptr"
 	"trivet/internal/storage/pages"
 )
@@ -42,6 +43,12 @@ type TableColumn struct {
 	Sortable bool
 	// Argument marks a hidden column that is a required argument of a table-valued function.
 	Argument bool
+	// Caseless gives the column its text in lower case, and the collation of addresses. The table is told of
+	// values in lower case.
+	Caseless bool
+	// Several says that a row has several values in the column, of which it shows one. The table is told of every
+	// equality with constants, by [OpHas] or [OpIn], and must show a value that satisfies it.
+	Several bool
 	// LowerOf, if set, gives this column the text of that one in lower case.
 	LowerOf *int
 }
@@ -60,6 +67,7 @@ const (
 	OpGlob
 	OpIn        // the value is a []Value
 	OpEqualFold // ignores case; only on a column without Key
+	OpHas       // see [TableColumn.Several]
 )
 
 // Constraint is a condition on rows: Column Op Value.
@@ -120,7 +128,7 @@ func (d *Database) openTables() (*conn, error) {
 	}
 
 	c.tableSet = tableSets.Add(&tableSet{c, d.tables, lib.SQLITE_VTAB_INNOCUOUS})
-	err = c.setModule(tableModule, declaredModule, c.tableSet)
+	err = errors.Join(c.setModule(tableModule, declaredModule, c.tableSet), c.addMayMatch())
 
 	statements := make([]string, 0, len(d.tables)+len(d.views)+4)
 	for _, t := range d.tables {
@@ -157,6 +165,9 @@ func (t *Table) declaration() string {
 		b.WriteString(`"` + c.Name + `" ` + c.Type)
 		if c.Argument {
 			b.WriteString(" HIDDEN")
+		}
+		if c.Caseless {
+			b.WriteString(" COLLATE " + mailview.AddressCollation)
 		}
 	}
 	return b.String() + ")"

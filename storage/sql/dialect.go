@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -80,10 +79,9 @@ type Translator func(session SQLSession, user SQLUser, login, database string) S
 // SetSQLTranslator makes [Store.OpenSQL] use t. Call it before any session is opened.
 func (s *Store) SetSQLTranslator(t Translator) { s.translator = t }
 
-// inDialect wraps a session in the warnings and the translator that its user and its database need.
+// inDialect wraps a session in the checks and the translator that its user and its database need.
 func (s *Store) inDialect(ctx context.Context, session SQLSession, user SQLUser, name string) (SQLSession, error) {
-	mayTranslate := s.translator != nil && !user.Untranslated
-	if !mayTranslate && !user.Warnings {
+	if user.Untranslated && !user.Mail && name != MailDatabase { // an import or a conversion keeps what it finds
 		return session, nil
 	}
 
@@ -92,12 +90,12 @@ func (s *Store) inDialect(ctx context.Context, session SQLSession, user SQLUser,
 		return nil, err
 	}
 
-	if user.Warnings && declared != dialect.PostgreSQL {
-		session = warningSession{session, name == MailDatabase}
+	user.Translated = user.Translated && declared == dialect.Auto
+	if declared != dialect.PostgreSQL {
+		session = checkedSession{session, name == MailDatabase, user.Translated || user.Untranslated && declared == dialect.Auto}
 	}
 
-	user.Translated = user.Translated && declared == dialect.Auto
-	if mayTranslate && (user.Translated || declared == dialect.PostgreSQL) {
+	if s.translator != nil && !user.Untranslated && (user.Translated || declared == dialect.PostgreSQL) {
 		session = s.translator(session, user, found.login, found.name)
 	}
 	return session, nil
@@ -108,7 +106,7 @@ func (s *Store) findDialect(ctx context.Context, user SQLUser, name string) (fou
 	if name == MailDatabase {
 		found.name = name
 		found.login, err = s.mailLogin(ctx, user)
-		return found, cmp.Or(user.MailDialect, dialect.Auto), err
+		return found, declaredInMail(user.MailDialect), err
 	}
 
 	if found, err = s.cachedAccess(ctx, s.catalogue.Load(), user, name); err != nil {

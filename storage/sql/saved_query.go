@@ -96,6 +96,10 @@ func (s *Store) SaveQuery(ctx context.Context, account int64, database, name, sq
 
 // SaveTeamQuery is like SaveQuery, with options.
 func (s *Store) SaveTeamQuery(ctx context.Context, database string, q TeamQuery) error {
+	if s.engine.Level() < mailDialectLevel {
+		q = forOlderNodes(q)
+	}
+
 	name, sql := strings.TrimSpace(q.Name), q.SQL
 	switch {
 	case len(q.View) > MaxSavedQuerySQL || !utf8.ValidString(q.View):

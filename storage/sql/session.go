@@ -176,16 +176,14 @@ type SQLUser struct {
 	// the account's own messages and no more, even for an administrator.
 	Confined   bool
 	ConfinedTo int64
-	// MailDialect is the dialect of a session on the database mail: postgresql, sqlite, or "" for the
-	// default. Other databases ignore it.
+	// MailDialect is the dialect of a session on the database mail: postgresql, sqlite, auto, or mail,
+	// for which "" stands. Other databases ignore it.
 	MailDialect string
-	// Translated makes a session on an auto database, or on mail in its default dialect, read statements as a
+	// Translated makes a session on an auto database, or on mail in that dialect, read statements as a
 	// connection by PostgreSQL's protocol does.
 	Translated bool
 	// TimeZone is the initial time zone of a session that is translated; empty for UTC.
 	TimeZone string
-	// Warnings adds a warning to the outcome of a statement in which SQLite would misread a date.
-	Warnings bool
 }
 
 // OpenSQL opens a session on the named database. It fails with KindNotFound if the database does

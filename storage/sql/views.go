@@ -8,6 +8,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/pgsql/mailview"
 	"trivet/storage/collection"
 	"trivet/storage/database"
 	"trivet/storage/directory"
@@ -90,9 +91,6 @@ const (
 	kindTime    = "TIMESTAMP"
 	kindBoolean = "BOOLEAN"
 )
-
-// keepsCase ends the description of a column of addresses that may have capitals.
-const keepsCase = "; compare and group it with lower()"
 
 // row is a row of a view. It may compute a value only when that is asked for.
 type row interface {
@@ -315,6 +313,8 @@ func (t *viewTable) table(v *viewer) database.Table {
 		out.Large = out.Large || c.name == "mailbox_id" // it has rows for each message
 		out.Columns = append(out.Columns, database.TableColumn{Name: c.name, Type: c.kind,
 			Key: max(c.key, 0), Argument: c.key == argument,
+			Caseless:   mailview.IsAddress(c.name),
+			Several:    (t == &viewEmail || t == &viewMyEmail) && c.name == "mailbox",
 			Sortable:   t == &viewMessage && c.name == sortedColumn,
 			Searchable: (t == &viewMessage || t == &viewEmail || t == &viewMyEmail) && searchedColumns[c.name] != 0})
 	}

@@ -3,6 +3,7 @@ package sql
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -131,24 +132,73 @@ func (a *accountMail) appendCopies(all []messageCopy, box int) ([]messageCopy, e
 	return all, err
 }
 
-// adopt reports whether an item is the leading copy of its message, and then links it with the others.
-func (a *accountMail) adopt(it *viewedItem) bool {
+// adopt reports whether an item is the copy that stands for its message, and then links it with the others. That is
+// the first of those that fit the named mailboxes best.
+func (a *accountMail) adopt(it *viewedItem, named namedMailboxes) bool {
 	it.of = a
 	first, found := slices.BinarySearchFunc(a.copies, it.MessageID,
 		func(c messageCopy, id int64) int { return cmp.Compare(c.message, id) })
 	if !found {
 		return true
 	}
-	if leader := a.copies[first]; leader.uid != it.UID || a.boxes[leader.box].id != it.in.id {
-		return false
-	}
 
 	end := first + 1
 	for end < len(a.copies) && a.copies[end].message == it.MessageID {
 		end++
 	}
-	it.others = a.copies[first+1 : end]
-	return true
+	it.copies = a.copies[first:end]
+
+	chosen := slices.MaxFunc(it.copies, func(x, y messageCopy) int {
+		return named.fit(a.boxes[x.box].name) - named.fit(a.boxes[y.box].name)
+	})
+	return chosen.uid == it.UID && a.boxes[chosen.box].id == it.in.id
+}
+
+// leader returns the mailbox of the leading copy of an adopted item.
+func (it *viewedItem) leader() *viewedMailbox {
+	if it.copies == nil {
+		return it.in
+	}
+	return &it.of.boxes[it.copies[0].box]
+}
+
+// namedMailboxes are the values with which a query compares the mailbox of a message. nil stands for any.
+type namedMailboxes []SQLValue
+
+func (q viewQuery) namedMailboxes() namedMailboxes {
+	for _, c := range q.Constraints {
+		list, _ := c.Value.([]SQLValue)
+		switch {
+		case q.columns[c.Column].name != "mailbox":
+		case c.Op == database.OpHas:
+			return namedMailboxes{c.Value}
+		case c.Op == database.OpIn:
+			return append(namedMailboxes{}, list...)
+		}
+	}
+	return nil
+}
+
+// How well a mailbox fits some names. SQLite checks the row again, so its collation decides about case.
+const (
+	noFit = iota
+	fitsWithoutCase
+	fitsExactly
+)
+
+func (names namedMailboxes) fit(name string) (best int) {
+	if names == nil {
+		return fitsExactly
+	}
+
+	for _, value := range names {
+		if text := fmt.Sprint(value); text == name { // 2026 names a mailbox too
+			return fitsExactly
+		} else if strings.EqualFold(text, name) {
+			best = fitsWithoutCase
+		}
+	}
+	return best
 }
 
 // isOwn reports whether an address is the account's, in any case and with any +tag.

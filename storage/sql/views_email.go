@@ -32,7 +32,7 @@ var viewMyEmail = viewTable{name: "my_email", columns: emailViewColumns(),
 func emailViewColumns() []viewColumn {
 	all := afterItemColumns(emailColumns)
 	all[slices.IndexFunc(all, func(c viewColumn) bool { return c.name == "mailbox" })].text =
-		"one of the mailboxes that hold it: Sent, INBOX, Drafts or Junk before any other, and Trash last; see mailboxes"
+		"one of the mailboxes that hold it; = and IN find any copy, and to group by mailbox, use the view message"
 	return all
 }
 
@@ -47,18 +47,21 @@ var viewMe = viewTable{name: "me",
 			func(st *sqlite.Stmt) viewRow { return viewRow{st.ColumnText(1)} }), nil
 	}}
 
-// emails returns a row for the leading copy of each message.
+// emails returns a row for each message: for its leading copy, or for the first in the mailboxes that the query names.
 func (v *viewer) emails(ctx context.Context, q viewQuery) (pages, error) {
 	s, err := v.newItemScan(ctx, q, q.textFilter(), q.neededFields(emailColumns))
 	if err != nil {
 		return nil, err
 	}
 
+	named := q.namedMailboxes()
+	s.boxes = slices.DeleteFunc(s.boxes, func(m viewedMailbox) bool { return named.fit(m.name) == noFit })
+
 	var of *accountMail
 	flags := q.needs("seen", "answered", "flagged")
 	s.enter = func() (err error) {
 		if q.needsOnly(summarisedEmailColumns) {
-			byAuthor := q.needs("direction") && s.box.direction() == ""
+			byAuthor := q.needs("direction") && (s.box.direction() == "" || named != nil)
 			s.needs = &summary.Needs{Flags: flags || byAuthor, Author: byAuthor || q.needs("from_name", "from_address")}
 		}
 		of, err = v.mailOf(ctx, s.box.account, flags)
@@ -67,7 +70,7 @@ func (v *viewer) emails(ctx context.Context, q viewQuery) (pages, error) {
 
 	one := make([]row, 1)
 	return s.pages(func(it *viewedItem) ([]row, error) {
-		if !of.adopt(it) {
+		if !of.adopt(it, named) {
 			return nil, nil
 		}
 		one[0] = emailRow{it}
@@ -95,14 +98,14 @@ var emailColumns = []messageColumn{
 		(*viewedItem).direction},
 	ofMessage("subject"),
 	ofMessage("from_name"),
-	inLowerCase(ofMessage("from_address")),
-	inLowerCase(ofMessage("recipients")),
+	ofMessage("from_address"),
+	ofMessage("recipients"),
 	{viewColumn{"answered", kindBoolean, 0, "is marked as answered, or the account has a reply from the other side"},
 		mailbox.FieldEnvelope, (*viewedItem).answered},
 	anyCopyColumn("seen", "a copy has been read", mailbox.FlagSeen),
 	anyCopyColumn("flagged", "a copy is marked as important", mailbox.FlagFlagged),
 	{viewColumn{"junk", kindBoolean, 0, "is in Junk"}, 0,
-		func(it *viewedItem) (SQLValue, error) { return it.in.use == mailbox.UseJunk, nil }},
+		func(it *viewedItem) (SQLValue, error) { return it.leader().use == mailbox.UseJunk, nil }},
 	{viewColumn{"mailboxes", kindText, 0, "all mailboxes that hold it, separated by commas"}, 0, (*viewedItem).mailboxNames},
 	ofMessage("sent"),
 	ofMessage("size"),
@@ -121,31 +124,18 @@ func ofMessage(name string) messageColumn {
 	return messageColumns[slices.IndexFunc(messageColumns, func(c messageColumn) bool { return c.name == name })]
 }
 
-func inLowerCase(c messageColumn) messageColumn {
-	written := c.value
-	c.text = strings.TrimSuffix(c.text, keepsCase) + ", in lower case"
-	c.value = func(it *viewedItem) (SQLValue, error) {
-		value, err := written(it)
-		if text, _ := value.(string); strings.ToLower(text) != text {
-			value = strings.ToLower(text)
-		}
-		return value, err
-	}
-	return c
-}
-
 func anyCopyColumn(name, text string, flag mailbox.Flags) messageColumn {
 	return messageColumn{viewColumn{name, kindBoolean, 0, text}, 0,
 		func(it *viewedItem) (SQLValue, error) { return it.anyCopyHas(flag), nil }}
 }
 
 func (it *viewedItem) anyCopyHas(flag mailbox.Flags) bool {
-	return it.Flags&flag != 0 || slices.ContainsFunc(it.others, func(c messageCopy) bool { return c.flags&flag != 0 })
+	return it.Flags&flag != 0 || slices.ContainsFunc(it.copies, func(c messageCopy) bool { return c.flags&flag != 0 })
 }
 
 func (it *viewedItem) mailboxNames() (SQLValue, error) {
-	names := []string{it.in.name}
-	for _, c := range it.others {
+	names := []string{it.leader().name}
+	for _, c := range it.copies {
 		names = append(names, it.of.boxes[c.box].name)
 	}
 	return strings.Join(slices.Compact(names), ", "), nil
@@ -172,7 +162,7 @@ func (m *viewedMailbox) direction() SQLValue {
 }
 
 func (it *viewedItem) direction() (SQLValue, error) {
-	if direction := it.in.direction(); direction != "" {
+	if direction := it.leader().direction(); direction != "" {
 		return direction, nil
 	}
 	if it.Flags&mailbox.FlagDraft != 0 { // it was discarded or filed

@@ -74,7 +74,7 @@ type viewedItem struct {
 
 	// See [accountMail.adopt].
 	of     *accountMail
-	others []messageCopy
+	copies []messageCopy // nil if it is the only one
 }
 
 // showsVerdict reports whether the viewer may see the spam verdict. It reveals the owner's habits, which
@@ -267,7 +267,7 @@ var viewRecipient = viewTable{name: "recipient", text: "Addresses in the headers
 		viewColumn{"kind", kindText, 0, "from, sender, reply-to, to, cc or bcc; a missing sender or reply-to repeats from"},
 		viewColumn{"position", kindInteger, 0, "position in the header field, from 1"},
 		viewColumn{"name", kindText, 0, "decoded"},
-		viewColumn{"address", kindText, 0, "as written in the header" + keepsCase},
+		viewColumn{"address", kindText, 0, "in lower case"},
 		viewColumn{"domain", kindText, 0, "domain of the address, in lower case"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		var authors filter.Filter

@@ -52,7 +52,8 @@ func (w *work) total() int64 { return w.rows + w.overhead }
 // and no index reads an account that the statement did not ask for.
 func (q viewQuery) partitions(column int) bool {
 	c := q.columns[column]
-	return c.key == argument || q.column("uid") >= 0 && (c.name == "account" || c.name == "mailbox_id")
+	return c.key == argument || q.column("uid") >= 0 && (c.name == "account" || c.name == "mailbox_id") ||
+		c.name == "mailbox" && q.namedMailboxes() != nil
 }
 
 // directLookups is how many messages of a mailbox are read by UID before an index is begun, whose

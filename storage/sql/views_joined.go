@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/mailview"
 	"trivet/storage/database"
 )
@@ -104,7 +105,8 @@ func threadTable() *viewTable {
 
 // threads queries the view thread in the database mail.
 func (v *viewer) threads(ctx context.Context, q viewQuery) (pages, error) {
-	session, err := v.store.openViews(ctx, SQLUser{AccountID: v.id, Admin: v.seesAll, Operator: v.id == 0, Confined: v.confined}, nil, false)
+	session, err := v.store.openViews(ctx, SQLUser{AccountID: v.id, Admin: v.seesAll, Operator: v.id == 0, Confined: v.confined,
+		MailDialect: dialect.SQLite}, nil, false)
 	if err != nil {
 		return nil, err
 	}

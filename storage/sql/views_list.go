@@ -3,6 +3,8 @@ package sql
 import (
 	"context"
 	"strings"
+
+	"trivet/internal/pgsql/mailquery"
 )
 
 var viewHelp = viewTable{name: "help", text: "What the views and their columns mean.",
@@ -53,6 +55,21 @@ func MailViews() []MailView {
 	return append(all, threadView)
 }
 
+// mailColumns implements [mailquery.Views.Columns].
+func mailColumns(view string) (columns []mailquery.Column) {
+	for _, t := range append(viewsOfMail(), &viewHelp, threadTable()) {
+		if t.name != view {
+			continue
+		}
+		for _, c := range t.columns {
+			if c.key != argument {
+				columns = append(columns, mailquery.Column{Name: c.name, IsTime: c.kind == kindTime})
+			}
+		}
+	}
+	return columns
+}
+
 // viewsOfMail returns the views implemented in Go.
 func viewsOfMail() []*viewTable {
 	return []*viewTable{&viewMyEmail, &viewEmail, &viewMe, &viewAccount, &viewMailbox, &viewMessage, &viewRecipient, &viewHeader,
@@ -77,7 +94,7 @@ var threadView = MailView{Name: "thread", Text: "Conversations.", Columns: []Mai
 
 // mailViewStatements make the views that are SQL on the others. A copy of a message in another
 // mailbox counts once. There is only one level of grouping, because SQLite passes conditions on the
-// account and the thread down through no more.
+// account and the thread down through no more, and only for keys in binary order.
 var mailViewStatements = []string{
 	// With a single min() or max(), SQLite takes subject from that row, and it keeps its type.
 	`CREATE VIEW thread AS SELECT account, thread, subject, messages, unseen, people, first,
@@ -89,4 +106,4 @@ var mailViewStatements = []string{
 		count(DISTINCT from_address) AS people,
 		substr(min(received || format('%020d', id)), 1, 19) AS first,
 		json_group_array(DISTINCT json_array(id, size, received)) AS members
-		FROM message WHERE thread IS NOT NULL GROUP BY account, thread)`}
+		FROM message WHERE thread IS NOT NULL GROUP BY account COLLATE BINARY, thread)`}

@@ -106,7 +106,7 @@ func (x *replies) extend(a *accountMail, since time.Time) error {
 	}
 
 	return s.each(a.ctx, func(it *viewedItem) error {
-		if !a.adopt(it) {
+		if !a.adopt(it, nil) {
 			return nil
 		}
 		return x.add(it)

@@ -32,7 +32,7 @@ func TestViewsReadOnlyWhatIsNeeded(t *testing.T) {
 		{count + "message WHERE mailbox = 'INBOX' AND NOT seen", "266", 0},
 		{"SELECT mailbox, count(*), sum(seen) FROM message GROUP BY 1", "INBOX 400 134", 0},
 		{count + "message WHERE from_address = 'writer7@example.net'", "8", 8},
-		{count + "message WHERE from_address = 'WRITER7@example.net'", "0", 8},
+		{count + "message WHERE from_address = 'WRITER7@example.net'", "8", 8},
 		{count + "message WHERE from_address = 'WRITER7@example.net' COLLATE NOCASE", "8", 8},
 		{count + "message WHERE from_address IN ('writer7@example.net', 'writer8@example.net')", "16", 16},
 		{count + "message WHERE from_address IN ('writer7@example.net', 5, NULL)", "8", messages},

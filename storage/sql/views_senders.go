@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"trivet/internal/base/unicode15"
 	"trivet/storage/mailbox"
 )
 
@@ -92,7 +93,7 @@ func (s *senderScan) count(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			s.add(author.Address)
+			s.add(unicode15.Lower(author.Address))
 		}
 	}
 }

@@ -13,7 +13,7 @@ func (f *Fixture) SQL(
 	a storage.Account, name, text string, args ...storage.SQLValue,
 ) ([][]storage.SQLValue, error) {
 	f.T.Helper()
-	s, err := f.OpenSQL(context.Background(), storage.SQLUser{AccountID: a.ID, Admin: a.Admin, Mail: true},
+	s, err := f.OpenSQL(context.Background(), storage.SQLUser{AccountID: a.ID, Admin: a.Admin, Mail: true, MailDialect: "auto"},
 		name, storage.ConsistencySession)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/pgsql/dialect"
 	"trivet/storage"
 )
 
@@ -30,7 +31,7 @@ func loadAudit(c *call) (any, error) {
 	var p auditPage
 	ctx, cancel := context.WithTimeout(c.req.Context(), auditTimeout)
 	defer cancel()
-	session, err := c.store.OpenSQL(ctx, storage.SQLUser{AccountID: c.Account.ID, Admin: c.Account.Admin}, storage.MailDatabase, storage.ConsistencyLocal)
+	session, err := c.store.OpenSQL(ctx, storage.SQLUser{AccountID: c.Account.ID, Admin: c.Account.Admin, MailDialect: dialect.SQLite}, storage.MailDatabase, storage.ConsistencyLocal)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/mailview"
 	"trivet/storage"
 	"trivet/web"
@@ -23,8 +24,12 @@ type connection struct {
 func (c *Console) connection(v *web.Visit, q query) *connection {
 	host, port := c.store.SQLAddress()
 	options := url.Values{"sslmode": {"require"}}
-	if q.Database == storage.MailDatabase && q.postgreSQL {
+	switch {
+	case q.Database != storage.MailDatabase, q.Dialect == dialect.Mail:
+	case q.Dialect == dialect.PostgreSQL:
 		q.Database = mailview.PostgreSQLDatabase
+	default:
+		options.Set("options", "-c"+mailview.DialectSetting+"="+q.Dialect)
 	}
 
 	u := url.URL{Scheme: "postgresql", User: url.User(v.Account.Address), Path: "/" + q.Database,

@@ -16,7 +16,7 @@ import (
 // asNew returns q with the dialect and the time zone in which a visitor's new queries start, unless it names them.
 func (q query) asNew(v *web.Visit) query {
 	if q.Database == storage.MailDatabase {
-		q.Dialect = cmp.Or(q.Dialect, dialect.PostgreSQL)
+		q.Dialect = cmp.Or(q.Dialect, dialect.Mail)
 	}
 	q.Dialect = cmp.Or(q.Dialect, dialect.Auto)
 	q.Zone = cmp.Or(q.Zone, browserZone(v))
@@ -43,7 +43,7 @@ func (q query) in(d databaseEntry) query {
 }
 
 // start returns the empty query from which further tabs begin. It has the visitor's choices, but not those of a
-// saved query or a released link.
+// saved query.
 func (e *execution) start(v *web.Visit) query {
 	q := query{Database: e.Database}
 	if e.SavedAs == "" && !e.guessed {
@@ -52,11 +52,11 @@ func (e *execution) start(v *web.Visit) query {
 	return q.asNew(v)
 }
 
-var dialectTitles = map[string]string{dialect.PostgreSQL: "PostgreSQL", dialect.SQLite: "SQLite", dialect.Auto: "auto"}
+var dialectTitles = map[string]string{dialect.Mail: "PostgreSQL (LIKE = ILIKE)", dialect.PostgreSQL: "PostgreSQL", dialect.SQLite: "SQLite", dialect.Auto: "auto"}
 
 // DialectTitle names the dialect of the page's query.
 func (p page) DialectTitle() string {
-	if p.postgreSQL {
+	if p.postgreSQL && p.Dialect != dialect.Mail {
 		return dialectTitles[dialect.PostgreSQL]
 	}
 	return dialectTitles[cmp.Or(p.Dialect, dialect.SQLite)]
@@ -99,52 +99,41 @@ func (q query) onlySetsZone() bool {
 	return first.Verb == "SET" && syntax.Verb(rest) == "" && slices.ContainsFunc(first.Tokens(), anyOf("TIMEZONE ZONE"))
 }
 
-// inOtherDialect returns a query in SQLite's dialect, or one that has that in its database's usual one.
-func (q query) inOtherDialect() query {
-	switch {
-	case q.Dialect != "" && q.Dialect != dialect.SQLite:
-		q.Dialect = dialect.SQLite
-	case q.Database == storage.MailDatabase:
-		q.Dialect = dialect.PostgreSQL
-	default:
-		q.Dialect = dialect.Auto
+// unnamedDialect stands in the links of a saved query on mail that names no dialect, as earlier releases stored them.
+// Any other link without a dialect gets the default.
+const unnamedDialect = "unnamed"
+
+// inMailDialect returns a query on mail with the dialect in which it runs.
+func (c *Console) inMailDialect(ctx context.Context, v *web.Visit, q query) query {
+	if q.Dialect == unnamedDialect {
+		q.Dialect = question.OfUnnamed(func(name string) error { return c.describeIn(ctx, v, q, name) })
 	}
+	q.Dialect = cmp.Or(q.Dialect, dialect.Mail)
 	return q
 }
 
-// accepts reports whether the first statement of q can be prepared. It tries in a session of its own,
-// and also returns false if that cannot be opened.
-func (c *Console) accepts(ctx context.Context, v *web.Visit, q query) bool {
+// describeIn prepares the first statement of q in a dialect, and in a session of its own.
+func (c *Console) describeIn(ctx context.Context, v *web.Visit, q query, name string) error {
+	q.Dialect = name
 	e, err := c.newExecution(ctx, v, q)
 	if err != nil {
-		return false
+		return err
 	}
 	defer e.close()
 
 	_, err = e.session.Describe(ctx, q.SQL)
-	return err == nil
+	return err
 }
 
-// offerDialect returns the title of the other dialect and the URL of the page's query in it, if only that accepts it.
-func (c *Console) offerDialect(ctx context.Context, v *web.Visit, p *page) *field {
-	other := p.inOtherDialect()
-	if len(p.Dialects()) == 1 || c.accepts(ctx, v, p.query) || !c.accepts(ctx, v, other) {
-		return nil
-	}
-	return &field{dialectTitles[other.Dialect], other.url()}
-}
-
-// newExecutionWithoutDialect opens a session for a link or saved query on mail that names no dialect.
-// Earlier releases stored such queries, and ran them in SQLite's dialect, or in PostgreSQL's if only that took them.
-func (c *Console) newExecutionWithoutDialect(ctx context.Context, v *web.Visit, q query) (*execution, error) {
-	q.Dialect = dialect.SQLite
-	if other := q.inOtherDialect(); !c.accepts(ctx, v, q) && c.accepts(ctx, v, other) {
-		q = other
+// withDialect returns q with the dialect in which it runs, if its database offers a choice.
+func (c *Console) withDialect(ctx context.Context, v *web.Visit, q query) (query, error) {
+	if q.Database == storage.MailDatabase {
+		return c.inMailDialect(ctx, v, q), nil
 	}
 
-	e, err := c.newExecution(ctx, v, q)
-	if err == nil {
-		e.guessed = true
+	entry, err := c.databaseEntry(ctx, v, q.Database)
+	if err == nil && len(question.Dialects(entry.Database)) > 1 {
+		q.Dialect = cmp.Or(q.Dialect, dialect.SQLite)
 	}
-	return e, err
+	return q, err
 }

@@ -84,17 +84,17 @@ func TestOnlyTheUserChangesDialectAndZone(t *testing.T) {
 		"shop?sql=SELECT+1":           "shop?_dialect=auto" + tokyo,
 		"shop?sql=SELECT+1&_zone=UTC": "shop?_dialect=auto&_zone=UTC",
 		"mail.postgresql":             "mail?_dialect=postgresql" + tokyo,
-		"mail?sql=SELECT+1":           "mail?_dialect=postgresql" + tokyo,
+		"mail?sql=SELECT+1":           "mail?_dialect=mail" + tokyo,
 
 		"mail?sql=SELECT+1&_dialect=sqlite":            "mail?_dialect=sqlite" + tokyo,
-		"mail?sql=SELECT+1&_dialect=sqlite&_saved=Old": "mail?_dialect=postgresql" + tokyo,
+		"mail?sql=SELECT+1&_dialect=sqlite&_saved=Old": "mail?_dialect=mail" + tokyo,
 	} {
 		_, page := ann.read(ann.client.Get(ann.url + "/sql/" + from))
 		ann.has(page, `data-empty="/sql/`+next+`"`)
 	}
 
 	ann.console.queries["mail.postgresql"] = []NamedQuery{{Name: "One", SQL: "VALUES(1)"}}
-	ann.has(ann.get("/sql/mail", http.StatusOK), `?_dialect=postgresql`+tokyo+"&sql=VALUES")
+	ann.has(ann.get("/sql/mail", http.StatusOK), `?_dialect=mail`+tokyo+"&sql=VALUES")
 	ann.has(ann.get("/sql/shop", http.StatusBadRequest, "_dialect", "auto", "sql", "SET timezone = 'CET'"), "beside Run")
 	ann.has(ann.get("/sql/shop", http.StatusBadRequest, "_zone", "Moon"), "unknown time zone")
 }

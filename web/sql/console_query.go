@@ -117,7 +117,8 @@ func parseQuery(database string, form url.Values) query {
 	if database == mailview.PostgreSQLDatabase {
 		q.Database, q.Dialect = storage.MailDatabase, dialect.PostgreSQL
 	}
-	if question.CheckDialect(storage.Database{Name: q.Database}, q.Dialect) != nil { // the page shows the one that is used
+	isUnnamed := q.Database == storage.MailDatabase && q.Dialect == unnamedDialect
+	if !isUnnamed && question.CheckDialect(storage.Database{Name: q.Database}, q.Dialect) != nil { // the page shows the one that is used
 		q.Dialect = ""
 	}
 

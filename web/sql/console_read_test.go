@@ -129,8 +129,9 @@ func TestConnectionToMailHasTheConsolesDialect(t *testing.T) {
 	ann := newConsoleFixture(t).as("ann")
 	makePostgreSQL(t, ann.store) // also sets the translator
 
-	ann.has(ann.get("/sql/mail", http.StatusOK), ":6543/mail.postgresql?")
-	ann.has(ann.get("/sql/mail", http.StatusOK, "_dialect", "sqlite"), ":6543/mail?")
+	ann.has(ann.get("/sql/mail", http.StatusOK), ":6543/mail?sslmode")
+	ann.has(ann.get("/sql/mail", http.StatusOK, "_dialect", "postgresql"), ":6543/mail.postgresql?")
+	ann.has(ann.get("/sql/mail", http.StatusOK, "_dialect", "sqlite"), ":6543/mail?options=-cmail.dialect%3Dsqlite")
 }
 
 func TestTablesOfAnotherSchema(t *testing.T) {
@@ -161,7 +162,7 @@ func TestMailInBothDialects(t *testing.T) {
 
 	const months = "SELECT date_trunc('month', received + interval '1 month'), size FROM message WHERE subject ILIKE 'inv%'"
 	ann.has(ann.get("/sql/mail", http.StatusOK, "sql", months, "_sort", "size"),
-		"2026-12-01T00:00:00+00:00", `"postgresql" selected`, "/mail/b/", "from_address")
+		"2026-12-01T00:00:00+00:00", `"mail" selected`, "/mail/b/", "from_address")
 	ann.has(ann.as("bob").get("/sql/mail", http.StatusOK, "sql", months), "No rows")
 	ann.has(ann.get("/sql/mail", http.StatusBadRequest, "sql", months+" AND sen", "_dialect", "postgresql"), "<mark>sen</mark>")
 	const like = "SELECT 'n=' || count(*) FROM message WHERE subject LIKE 'inv%'"

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -147,7 +148,12 @@ func RunSaved(ctx context.Context, session storage.SQLSession, q storage.TeamQue
 func savedQuery(database string, q storage.TeamQuery) query {
 	view, _ := url.ParseQuery(q.View) // save has encoded it
 	view.Set(keySQL, q.SQL)
-	return parseQuery(database, view)
+
+	saved := parseQuery(database, view)
+	if database == storage.MailDatabase {
+		saved.Dialect = cmp.Or(saved.Dialect, unnamedDialect)
+	}
+	return saved
 }
 
 // exactSink passes on rows with their numerics as numbers.

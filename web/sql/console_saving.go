@@ -82,6 +82,10 @@ func (c *Console) save(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 		form.Del(fieldShared)
 	}
 
+	if saved, err = c.withDialect(ctx, v, saved); err != nil {
+		return err
+	}
+
 	stored := saved.toStore(v, form, existing)
 	question, err := c.askToReplace(ctx, v, existing, stored, form)
 	if err != nil {

@@ -26,7 +26,7 @@ type execution struct {
 	session     storage.SQLSession
 	firstSQL    string // the first statement, trimmed
 	description storage.SQLDescription
-	guessed     bool // the link named no dialect
+	guessed     bool // the saved query names no dialect
 	binding     binding
 	schema      *schema
 	memory      *answerMemory // of the rows that are shown
@@ -41,32 +41,31 @@ func (e *execution) close() {
 // page holds the data of the console's template.
 type page struct {
 	query
-	Start      query // see [execution.start]
-	Zones      []string
-	Warning    string  // of a result
-	Fields     []field // parameters of the statement
-	Unfilled   bool    // one of them has not been asked for yet
-	Offer      *offer
-	Saves      bool            // the form that saves the query is open
-	Question   *numberQuestion // the statement waits for its answer
-	Saved      []savedEntry
-	Ready      []NamedQuery // the database's built-in queries
-	Schema     *schema
-	Grid       *grid
-	Facets     []facet
-	Plan       []*step
-	Chart      *chart
-	Writes     bool // the statement changes the database
-	MayWrite   bool
-	Change     *change
-	Changed    string // rows that were changed, after a commit
-	Imported   string // rows, after an import
-	Problem    *storage.SQLError
-	Mark       *mark  // of Problem; nil if its place is unknown
-	Translated *field // see [Console.offerDialect]
-	Refusal    string // why a row was not changed, unless its form says so
-	Took       time.Duration
-	Fresh      Freshness
+	Start    query // see [execution.start]
+	Zones    []string
+	Warning  string  // of a result
+	Fields   []field // parameters of the statement
+	Unfilled bool    // one of them has not been asked for yet
+	Offer    *offer
+	Saves    bool            // the form that saves the query is open
+	Question *numberQuestion // the statement waits for its answer
+	Saved    []savedEntry
+	Ready    []NamedQuery // the database's built-in queries
+	Schema   *schema
+	Grid     *grid
+	Facets   []facet
+	Plan     []*step
+	Chart    *chart
+	Writes   bool // the statement changes the database
+	MayWrite bool
+	Change   *change
+	Changed  string // rows that were changed, after a commit
+	Imported string // rows, after an import
+	Problem  *storage.SQLError
+	Mark     *mark  // of Problem; nil if its place is unknown
+	Refusal  string // why a row was not changed, unless its form says so
+	Took     time.Duration
+	Fresh    Freshness
 
 	Entry      databaseEntry
 	Connection *connection
@@ -185,9 +184,6 @@ func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http
 	if err != nil && p.Changed != "" { // a committed CREATE or DROP cannot be prepared again
 		return c.render(w, r, v, p, nil)
 	}
-	if err != nil {
-		p.Translated = c.offerDialect(ctx, v, p)
-	}
 
 	if err == nil {
 		p.Question = e.askAboutNumbers(ctx, p, v.T("number.point"))
@@ -217,8 +213,9 @@ func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http
 
 // newExecution opens a session for a query.
 func (c *Console) newExecution(ctx context.Context, v *web.Visit, q query) (*execution, error) {
-	if q.Database == storage.MailDatabase && q.Dialect == "" {
-		return c.newExecutionWithoutDialect(ctx, v, q)
+	guessed := q.Dialect == unnamedDialect
+	if q.Database == storage.MailDatabase {
+		q = c.inMailDialect(ctx, v, q)
 	}
 
 	session, err := question.Open(ctx, c.store, sqlUserOf(v), q.Database, q.Reading, q.Consistency)
@@ -226,7 +223,7 @@ func (c *Console) newExecution(ctx context.Context, v *web.Visit, q query) (*exe
 		return nil, err
 	}
 	q.postgreSQL = dialect.Translates(session)
-	return &execution{query: q, session: session, memory: &answerMemory{}}, nil
+	return &execution{query: q, session: session, memory: &answerMemory{}, guessed: guessed}, nil
 }
 
 // prepare loads everything on the page except the result. It also sets e.schema.
@@ -239,7 +236,7 @@ func (c *Console) prepare(ctx context.Context, v *web.Visit, e *execution) (*pag
 	e.query = e.in(entry)
 	p := &page{query: e.query, Start: e.start(v).in(entry), Zones: e.zones(v), Fresh: c.fresh(), Entry: entry, MayWrite: entry.Writes()}
 	p.Ready = c.queries[e.Database]
-	if p.Start.Dialect == dialect.PostgreSQL {
+	if p.Start.Dialect == dialect.Mail || p.Start.Dialect == dialect.PostgreSQL {
 		p.Ready = c.queries[mailview.PostgreSQLDatabase]
 	}
 

@@ -79,15 +79,14 @@ func TestParametersKeepNamesAndIndexes(t *testing.T) {
 func TestOnlyTheUserChangesTheDialect(t *testing.T) {
 	ann := newConsoleFixture(t).as("ann")
 	makePostgreSQL(t, ann.store)
-	const selected = `"postgresql" selected`
+	const selected = `"mail" selected`
 
 	ann.has(ann.get("/sql/mail", http.StatusOK), selected)
-	ann.lacks(ann.get("/sql/mail", http.StatusOK, "sql", "SELECT 1"), selected)
+	ann.has(ann.get("/sql/mail", http.StatusOK, "sql", "SELECT 1"), selected)
 
 	refused := ann.get("/sql/mail", http.StatusBadRequest, "sql", "SELECT 1::text", "_dialect", "sqlite")
-	ann.has(refused, "Run it as PostgreSQL")
+	ann.has(refused, `"sqlite" selected`)
 	ann.lacks(refused, selected)
-	ann.lacks(ann.get("/sql/mail", http.StatusBadRequest, "sql", "SELECT nothing_such", "_dialect", "sqlite"), "Run it as")
 }
 
 func TestPreviewsOfDropsScriptsAndParameters(t *testing.T) {

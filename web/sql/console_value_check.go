@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"trivet/internal/pgsql/misread"
+	"trivet/internal/pgsql/textdate"
 	"trivet/storage"
 )
 
@@ -79,7 +79,7 @@ func (e *execution) checkValue(ctx context.Context, label, text string) error {
 	case hasNumbers && numberOf(text) == nil:
 		err = &storage.SQLError{State: "22P02", Hint: "write it like 1234.5",
 			Message: fmt.Sprintf("%s has numbers, and %.40q is no number", label, text)}
-	case hasDates && start == "" && !misread.IsDate(text):
+	case hasDates && start == "" && !textdate.IsDate(text):
 		err = noDate(label, text)
 	}
 
@@ -116,7 +116,7 @@ func (e *execution) contents(ctx context.Context, label string) (hasNumbers, has
 	if value == nil {
 		return e.isNumeric(label), e.isTime(label)
 	}
-	return numbers([][]storage.SQLValue{{value}}, 0) && !e.isTime(label), misread.IsDate(value)
+	return numbers([][]storage.SQLValue{{value}}, 0) && !e.isTime(label), textdate.IsDate(value)
 }
 
 // firstValue returns the first value of a column, or nil. The tests in has replace the typed ones.

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -298,7 +299,7 @@ func (s *Server) open(r *http.Request, user caller, name string, consistency sto
 	}
 
 	var err error
-	if name, user.MailDialect, err = question.Resolve(name, user.MailDialect); err != nil {
+	if name, user.MailDialect, err = question.Resolve(name, cmp.Or(user.MailDialect, r.URL.Query().Get("dialect"))); err != nil {
 		return nil, err
 	}
 	if err := user.watch.RequireDatabase(r.Context(), user.SQLUser, name); err != nil {

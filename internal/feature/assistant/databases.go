@@ -57,7 +57,7 @@ func (c *caller) open(ctx context.Context, name string) (storage.SQLSession, err
 	return c.openAs(ctx, d, question.Reading{Dialect: d.Dialect})
 }
 
-// mailDatabase has the dialect that assistants get by default.
+// mailDatabase has the dialect of this package's own queries, which is the default but for LIKE.
 var mailDatabase = storage.Database{Name: storage.MailDatabase, Dialect: dialect.PostgreSQL}
 
 func unknownDatabase(name string) error {

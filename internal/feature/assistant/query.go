@@ -57,7 +57,7 @@ func (c *caller) query(ctx context.Context, in queryInput) (out queryResult, err
 		return out, err
 	}
 
-	in.Dialect = cmp.Or(asked, d.Dialect)
+	in.Dialect = cmp.Or(asked, question.Dialects(d)[0])
 	if in.Dialect == dialect.Auto && syntax.Verb(in.SQL) == "PRAGMA" { // a confined translator takes only queries
 		in.Dialect = dialect.SQLite
 	}

@@ -41,10 +41,7 @@ func (s *Service) changed(ctx context.Context, in Schedule, q storage.TeamQuery,
 		}
 	}
 
-	preferred, other := dialect.Auto, dialect.SQLite
-	if q.SQL != "" {
-		preferred, other = "", dialect.Auto // without a dialect, it has been read as SQLite's
-	}
+	wasStored := q.SQL != ""
 	isNew := to.SQL != "" && to.SQL != q.SQL
 	if q.SQL = cmp.Or(to.SQL, q.SQL); q.SQL == "" {
 		return q, nil // there is nothing to save
@@ -58,13 +55,27 @@ func (s *Service) changed(ctx context.Context, in Schedule, q storage.TeamQuery,
 	}
 
 	r.Dialect = cmp.Or(to.Dialect, r.Dialect)
-	if isNew && r.Dialect == "" && s.hasDialects(ctx, in.Database) {
-		r.Dialect = preferred
-		if !s.understands(ctx, in, q, preferred) && s.understands(ctx, in, q, other) {
-			r.Dialect = other
-		}
+	if r.Dialect == "" && (isNew || r != question.OfSaved(q)) && s.hasDialects(ctx, in.Database) {
+		r.Dialect = s.chooseDialect(ctx, in, q, wasStored, isNew)
 	}
 	return question.Saved(q, r), nil
+}
+
+// chooseDialect returns the dialect to save with a query that has none. One that was stored has been read as SQLite's.
+// A new text for an auto database gets the other dialect if only that understands it.
+func (s *Service) chooseDialect(ctx context.Context, in Schedule, q storage.TeamQuery, wasStored, isNew bool) string {
+	preferred, other := dialect.Auto, dialect.SQLite
+	switch {
+	case wasStored:
+		preferred, other = other, preferred
+	case in.Database == storage.MailDatabase:
+		return dialect.Mail
+	}
+
+	if isNew && !s.understands(ctx, in, q, preferred) && s.understands(ctx, in, q, other) {
+		return other
+	}
+	return preferred
 }
 
 // understands reports whether a dialect answers a query without an error or a warning.
@@ -76,6 +87,9 @@ func (s *Service) understands(ctx context.Context, in Schedule, q storage.TeamQu
 // nameDialect says which dialect a new schedule or a new text of its query gets, if there is a choice.
 func (s *Service) nameDialect(ctx context.Context, in Schedule, stored, q storage.TeamQuery) string {
 	if _, err := s.Get(ctx, in.Key); err == nil && q.SQL == stored.SQL || !s.hasDialects(ctx, in.Database) {
+		return ""
+	}
+	if question.OfSaved(q).Dialect == dialect.Mail { // as at every entrance
 		return ""
 	}
 	return "the query runs in the dialect " + cmp.Or(question.OfSaved(q).Dialect, dialect.SQLite) +
@@ -100,11 +114,11 @@ func (s *Service) review(ctx context.Context, in Schedule, q storage.TeamQuery) 
 	return s.Store.SaveTeamQuery(ctx, in.Database, question.Saved(q, r))
 }
 
-// readingsDiffer reports whether the dialects sqlite and auto both take a query, and give different rows. Rows that
+// readingsDiffer reports whether SQLite's dialect and the shell's both take a query, and give different rows. Rows that
 // change from one run to the next prove nothing.
 func (s *Service) readingsDiffer(ctx context.Context, in Schedule, q storage.TeamQuery) bool {
 	first := s.answer(ctx, in, q, dialect.SQLite)
-	other := s.answer(ctx, in, q, dialect.Auto)
+	other := s.answer(ctx, in, q, question.Dialects(storage.Database{Name: in.Database})[0])
 	return first.err == nil && other.err == nil && first.sum != other.sum && s.answer(ctx, in, q, dialect.SQLite).sum == first.sum
 }
 

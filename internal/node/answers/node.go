@@ -14,6 +14,7 @@ import (
 	"trivet/internal/pgsql/mailview"
 	"trivet/node/control"
 	"trivet/node/datadir"
+	"trivet/pgsql"
 	"trivet/storage"
 )
 
@@ -139,6 +140,9 @@ func (q *Query) settings() map[string]string {
 
 	if q.database == storage.MailDatabase && q.reading.Dialect == dialect.PostgreSQL {
 		settings[mailview.DialectSetting] = dialect.PostgreSQL
+	}
+	if q.database == storage.MailDatabase && q.reading.Dialect == dialect.Auto {
+		settings["trivet.dialect"] = string(pgsql.Mixed)
 	}
 	return settings
 }

@@ -90,8 +90,11 @@ func (l *lister) savedQuery(ctx context.Context, s Saved, schedule schedules.Sch
 	q.reading.Zone = cmp.Or(question.OfSaved(s.TeamQuery).Zone, schedule.Zone)
 
 	lexical := pgsql.Dialect(q.reading.Dialect)
-	if q.reading.Dialect == dialect.Auto {
+	switch q.reading.Dialect {
+	case dialect.Auto:
 		lexical = pgsql.Mixed
+	case dialect.Mail:
+		lexical = pgsql.PostgreSQL
 	}
 
 	statement, rest := syntax.Next(lexical, s.SQL)
@@ -130,21 +133,21 @@ func (l *lister) dialectOf(ctx context.Context, s Saved) string {
 		return offered[0]
 	case slices.Contains(offered, named):
 		return named
-	case s.Database == storage.MailDatabase && !l.accepts(ctx, s, dialect.SQLite) && l.accepts(ctx, s, dialect.PostgreSQL):
-		return dialect.PostgreSQL
+	case s.Database == storage.MailDatabase:
+		return question.OfUnnamed(func(name string) error { return l.describe(ctx, s, name) })
 	}
 	return dialect.SQLite
 }
 
-func (l *lister) accepts(ctx context.Context, s Saved, name string) bool {
+func (l *lister) describe(ctx context.Context, s Saved, name string) error {
 	session, err := s.Open(ctx, l.store, question.Reading{Dialect: name})
 	if err != nil {
-		return false
+		return err
 	}
 	defer session.Close()
 
 	_, err = session.Describe(ctx, s.SQL)
-	return err == nil
+	return err
 }
 
 // replaceParameters writes values in the places of a statement's named parameters, which the protocol lacks.

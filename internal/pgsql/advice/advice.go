@@ -8,6 +8,7 @@ import (
 
 	"trivet/internal/base/lazyregexp"
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/mailview"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
@@ -45,7 +46,9 @@ func Hint(f Failure, in Databases) string {
 
 	a.tokens = syntax.Tokens(a.statement)
 	for _, advise := range []func() string{a.ofForm, a.ofDate, a.ofQuotes, a.ofName, a.ofSyntax} {
-		if hint := advise(); hint != "" {
+		if hint := advise(); hint != "" && strings.HasSuffix(f.Hint, mailview.DialectHint) {
+			return hint + "; " + mailview.DialectHint
+		} else if hint != "" {
 			return hint
 		}
 	}

@@ -16,6 +16,9 @@ const (
 	Auto       = "auto"
 )
 
+// Mail is the default dialect of the database mail: PostgreSQL's, with a LIKE that ignores case. No other database has it.
+const Mail = "mail"
+
 // Level is the feature level from which a database can have another dialect than [Auto].
 const Level = 8
 

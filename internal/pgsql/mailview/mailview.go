@@ -26,6 +26,28 @@ const PostgreSQLDatabase = "mail.postgresql"
 // DialectKey names that dialect in the console's URLs and in saved queries.
 const DialectKey = "_dialect"
 
+// DialectHint ends the hint of an error that a statement for SQLite may get in the default dialect of mail.
+const DialectHint = `mail speaks PostgreSQL's dialect; the console has SQLite's beside Run; ` +
+	`elsewhere, give --dialect sqlite, "dialect": "sqlite" or options=-cmail.dialect=sqlite`
+
+// MayMatch is the function by which a statement in the database mail passes a column and a pattern of LIKE to the
+// search index.
+const MayMatch = "pg_may_match"
+
+// AddressCollation compares addresses.
+const AddressCollation = "pg_citext"
+
+// IsAddress reports whether the views' columns of a name have addresses or domains. Those are in lower case, and compare
+// without case.
+func IsAddress(column string) bool {
+	switch column {
+	case "account", "address", "domain", "from_address", "organizer", "recipient", "recipients", "reply_to", "sender",
+		"sender_account", "who":
+		return true
+	}
+	return false
+}
+
 // Viewer identifies who has sent a statement.
 type Viewer struct {
 	Account  int64 `cbor:"1,keyasint,omitempty"`

@@ -1,11 +1,12 @@
 // Package question opens the sessions in which people's queries run: those of the console with its dashboards
-// and exports, of schedules and of assistants. They get the translator and the warnings that the shell gets
+// and exports, of schedules and of assistants. They get the translator that the shell gets
 // over its connection, so one query has one answer.
 //
 // Programs do not come here. The HTTP API and applications send SQLite's SQL to an auto database.
 package question
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -15,12 +16,14 @@ import (
 	"trivet/internal/base/tz"
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/mailview"
+	"trivet/internal/pgsql/textdate"
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // Reading says how the text of a query is read.
 type Reading struct {
-	// Dialect is empty in the links and saved queries of earlier releases, which means SQLite's. It has no effect
+	// Dialect is empty in the saved queries of earlier releases, which means SQLite's. It has no effect
 	// in a postgresql or sqlite database, which may have been converted since the query was saved.
 	Dialect string
 	// Zone is the time zone, or empty for UTC. SQLite's dialect has none.
@@ -82,7 +85,7 @@ func Database(name string) string {
 func Dialects(d storage.Database) []string {
 	switch {
 	case d.Name == storage.MailDatabase:
-		return []string{dialect.Auto, dialect.PostgreSQL, dialect.SQLite}
+		return []string{dialect.Mail, dialect.PostgreSQL, dialect.SQLite, dialect.Auto}
 	case d.Dialect == dialect.PostgreSQL, d.Dialect == dialect.SQLite:
 		return []string{d.Dialect}
 	}
@@ -122,13 +125,20 @@ func Open(
 		return nil, err
 	}
 
-	user.Warnings = true
 	user.TimeZone = r.Zone
 	user.Translated = r.Dialect == dialect.Auto
-	if !user.Translated {
-		user.MailDialect = r.Dialect
-	}
+	user.MailDialect = cmp.Or(r.Dialect, dialect.SQLite)
 	return in.OpenSQL(ctx, user, database, consistency)
+}
+
+// OfUnnamed returns the dialect in which the console runs a saved query on mail that names none: SQLite's, or
+// PostgreSQL's if only that takes it. describe prepares the query in a dialect.
+func OfUnnamed(describe func(dialect string) error) string {
+	err := describe(dialect.SQLite)
+	if err != nil && database.StateOf(err) != textdate.State && describe(dialect.PostgreSQL) == nil {
+		return dialect.PostgreSQL
+	}
+	return dialect.SQLite
 }
 
 // WarnedSink is a sink that wants the warning of its query.

@@ -42,7 +42,8 @@ class Editor {
   }
 
   get dialect() {
-    return this.form._dialect?.value ?? this.data.dialect;
+    const name = this.form._dialect?.value ?? this.data.dialect;
+    return name === "mail" ? "postgresql" : name;
   }
 
   listen() {
@@ -63,7 +64,7 @@ class Editor {
     this.form.addEventListener("input", () => document.querySelector(".preview")?.remove(), true);
     this.form.addEventListener("formdata", ({ formData }) => this.send(formData));
     this.form._dialect?.addEventListener("change", () => {
-      this.drafts.update({ dialect: this.dialect });
+      this.drafts.update({ dialect: this.form._dialect.value });
     });
     this.saveForm?.addEventListener("formdata", ({ formData }) => this.save(formData));
     const stop = /** @type {HTMLElement} */ (this.form.querySelector(".stop"));

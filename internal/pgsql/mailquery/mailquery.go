@@ -1,0 +1,86 @@
+// Package mailquery makes a statement on the mail views mean what it says, or refuses it.
+//
+// The views my_email and email have one row for a message, and its column mailbox names one of the mailboxes that
+// hold it. A test of that column must hold for any copy, and what would see only the one is refused.
+//
+// In SQLite's SQL, the package also makes addresses compare without case, and refuses to take a time for a number.
+// In PostgreSQL's, the types see to both.
+package mailquery
+
+import (
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+)
+
+// Column describes a column of a mail view.
+type Column struct {
+	Name   string
+	IsTime bool
+}
+
+// Views says how a statement names the mail views.
+type Views struct {
+	// Columns returns the columns of a view, or nil if there is none of that name.
+	Columns func(view string) []Column
+	// Bare is set in the database mail, where a view needs no schema.
+	Bare bool
+}
+
+// NamesMailbox reports whether SQL in lower case can use the column mailbox of my_email or email.
+func NamesMailbox(sql string) bool {
+	return strings.Contains(sql, "email") && (strings.Contains(sql, "mailbox") || strings.Contains(sql, "group"))
+}
+
+// Rewrite returns the SQL to run in place of a statement, which is mostly its source.
+func (v Views) Rewrite(tree *syntax.Tree) (sql string, err error) {
+	defer pgsql.Recover(&err)
+
+	verbatim := *tree
+	verbatim.Noise = nil
+	r := &rewriter{Views: v, Writer: syntax.NewWriter(&verbatim), tree: tree}
+	r.statement(tree.Root, &scope{})
+	return r.String(), nil
+}
+
+// rewriter makes one pass over a statement. It fails through [pgsql.Abort].
+type rewriter struct {
+	Views
+	*syntax.Writer
+	tree *syntax.Tree
+	work int // see [rewriter.spend]
+}
+
+// maxWork limits the columns that one statement copies or searches. Nested stars multiply them.
+const maxWork = 20_000_000
+
+func (r *rewriter) spend(work int) {
+	if r.work += work; r.work > maxWork {
+		pgsql.Abort(pgsql.Errorf("54001", "the statement is too complex"))
+	}
+}
+
+// refuse aborts with an error at a node.
+func (r *rewriter) refuse(n syntax.Node, err error) {
+	placed := *err.(*pgsql.Error)
+	placed.Offset = r.tree.Tokens[n.Extent().From].Pos + 1
+	pgsql.Abort(&placed)
+}
+
+// statement examines a statement, and returns the columns of its result.
+func (r *rewriter) statement(n syntax.Node, outer *scope) []column {
+	switch n := n.(type) {
+	case *syntax.Query:
+		return r.query(n, outer)
+	case *syntax.Change:
+		return r.change(n, outer)
+	case *syntax.Explain:
+		r.statement(n.Statement, outer)
+	case *syntax.Definition:
+		if n.Query != nil {
+			r.query(n.Query, outer)
+		}
+	}
+	return nil
+}
