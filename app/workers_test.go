@@ -67,7 +67,7 @@ func TestWorkersModuleAndBindings(t *testing.T) {
 			{Name: "IMAGES", Kind: workers.Unsupported},
 			{Name: "MAIL", Kind: workers.JSON, Value: []byte(`{"n": 7}`)}}
 	})
-	f.expect("", "200 Club 7 false,true,false,true")
+	f.expect("", "200 Club 7 true,true,false,true")
 	f.awaitOutput("later")
 	f.awaitOutput("WebAssembly is not supported")
 	f.expect("images", "the binding IMAGES is not supported")

@@ -21,7 +21,7 @@ func (n *Node) translateSQL() {
 // sqlServices returns the SQL services of the control socket and of the sql listener. It also gives the
 // store its means to wait for the leader, forward to it, and check the nodes' disks.
 func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authenticator) []service {
-	n.Store.SetSQLBarrier(n.ReadBarrier)
+	n.Store.SetSQLBarrier(n.SQLBarrier)
 	n.Store.SetSQLElsewhere(n.AskSQL, n.Raft.FollowsLeader)
 	n.Store.SetSQLDisks(int64(n.Settings.DiskReserve), n.freeBytes)
 

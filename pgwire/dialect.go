@@ -23,12 +23,12 @@ func (s *session) databaseIsPostgreSQL() bool { return s.executor.databaseDialec
 // StartupMessage against it.
 // It does nothing if it cannot find the view that records the dialect.
 func (s *session) adoptDialect(ctx context.Context) error {
-	// Unlike reading the schema, this needs no quorum in a linearizable session.
-	_, err := s.sql.Describe(ctx, "SELECT 1 FROM "+dialect.View)
+	local := database.Locally(ctx) // without a majority, a client must be able to connect and ask for local reads
+	_, err := s.sql.Describe(local, "SELECT 1 FROM "+dialect.View)
 	if err != nil {
 		return nil
 	}
-	if _, err := s.executorFor(ctx).Schema(); err != nil {
+	if _, err := s.executorFor(local).Schema(); err != nil {
 		return err
 	}
 	if err := s.checkDialect(s.settings["trivet.dialect"]); err != nil || !s.databaseIsPostgreSQL() {

@@ -43,8 +43,6 @@ func (e *executor) startLookahead(stmt *statement) bool {
 		return false
 	case !writeVerbs.Has(stmt.Verb) && !e.history.final, !s.server.follows():
 		return false
-	case storage.Consistency(s.settings["trivet.consistency"]) == storage.ConsistencyLinearizable:
-		return false
 	case !s.databaseIsPostgreSQL(), s.sql.Status() != database.TxOpen:
 		return false
 	}

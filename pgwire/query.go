@@ -36,6 +36,8 @@ func (s *session) simpleQuery(ctx context.Context, sql string) error {
 	case stmt.Verb == "":
 		s.send(&pgproto3.EmptyQueryResponse{})
 		return nil
+	case stmt.setsConsistency() && s.hasStatement(rest) && !s.setsConsistencyNext(rest):
+		return s.runAfterConsistency(ctx, stmt, rest)
 	case s.databaseIsPostgreSQL() || !s.hasStatement(rest) || s.sql.Status() != database.TxIdle || !oneTransaction(sql):
 		return s.runScript(ctx, sql, stmt)
 	}

@@ -31,6 +31,12 @@ func (s *session) reset(tokens []syntax.Token) error {
 		return name == named || all && !(s.databaseIsPostgreSQL() && keptByResetAll.Has(name))
 	}
 
+	if selected(consistencySetting) {
+		if err := s.resetConsistency(); err != nil {
+			return err
+		}
+	}
+
 	s.settings = s.withDefault(s.settings, selected)
 	s.outerSettings = s.withDefault(s.outerSettings, selected)
 	s.settingsChanged = true
@@ -44,7 +50,7 @@ var defaults = map[string]string{
 	"statement_timeout": "0", "lock_timeout": "0", "max_identifier_length": "63",
 	"max_index_keys": "32", "bytea_output": "hex", "lc_collate": "C", "lc_ctype": "C",
 	"extra_float_digits": "1", "client_min_messages": "notice", "server_version_num": "150000",
-	"trivet.consistency": "session", "trivet.dialect": string(pgsql.Mixed), "in_hot_standby": "off",
+	"trivet.consistency": "linearizable", "trivet.dialect": string(pgsql.Mixed), "in_hot_standby": "off",
 }
 
 // allSettings returns all settings as SHOW reports them: the defaults, overridden by the session's values
@@ -181,7 +187,6 @@ func (s *session) set(tokens []syntax.Token) error {
 }
 
 // configure changes a setting. A local change lasts until the transaction ends.
-// A change of trivet.consistency closes s.sql and opens another.
 func (s *session) configure(name, value string, local bool) (err error) {
 	key := strings.ToLower(name)
 	if key == "timezone" {
@@ -203,20 +208,10 @@ func (s *session) configure(name, value string, local bool) (err error) {
 		return err
 	}
 
-	if key == "trivet.consistency" {
-		if s.sql.Status() != database.TxIdle {
-			return &storage.SQLError{State: "25001", Message: "the consistency cannot be changed in a transaction"}
-		}
-
-		sql, err := s.openSQL(storage.Consistency(value))
-		if err != nil {
+	if key == consistencySetting {
+		if err := s.setConsistency(value); err != nil {
 			return err
 		}
-
-		sql.SetAbortOnError()
-		s.sql.Close()
-		s.sql = sql
-		s.executor.drawn = sequenceValue{}
 	}
 
 	if err := checkSetting(key, value); err != nil {

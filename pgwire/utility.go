@@ -95,6 +95,10 @@ func (s *session) discard(ctx context.Context, tokens []syntax.Token) (tag strin
 		return "", pgsql.Errorf("42601", "write DISCARD ALL, PLANS, SEQUENCES or TEMP")
 	}
 
+	if err := s.resetConsistency(); err != nil {
+		return "", err
+	}
+
 	clear(s.statements)
 	s.closePortals()
 	s.dropCursors(true)

@@ -25,6 +25,17 @@ func (n *Node) ReadIndex(ctx context.Context) (index uint64, err error) {
 	return index, n.WaitApplied(ctx, index)
 }
 
+// KnowsAllWrites reports whether a read needs no [Node.ReadIndex], because no other node can commit. A node
+// with a fault applies nothing more, so its state is final too. It does not wait.
+func (n *Node) KnowsAllWrites() bool {
+	if !n.onlyVoter() {
+		return false
+	}
+
+	term := n.leaderTerm()
+	return term != 0 && term == n.settledTerm.Load() || n.checkAccepting("read") != nil
+}
+
 // confirmedIndex returns the read index of this node, which must be the leader.
 func (n *Node) confirmedIndex(ctx context.Context) (uint64, error) {
 	const op = "read index"

@@ -50,6 +50,9 @@ const (
 	MaxSQLAnswer = sql.MaxSQLAnswer
 )
 
+// ErrUnconfirmed is [sql.ErrUnconfirmed].
+var ErrUnconfirmed = sql.ErrUnconfirmed
+
 // DefaultSQLLimits calls [sql.DefaultSQLLimits].
 func DefaultSQLLimits() SQLLimits { return sql.DefaultSQLLimits() }
 

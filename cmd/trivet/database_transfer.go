@@ -252,7 +252,7 @@ func (c databaseCommands) databaseExportCommand() *cobra.Command {
 func (c databaseCommands) exportDatabase(
 	ctx context.Context, o transferOptions, path, password string,
 ) (err error) {
-	conn, err := sqlTarget(c.Invocation, o.sqlOptions, password).Open(ctx)
+	conn, err := sqlTarget(c.Invocation, o.sqlOptions, password).OpenForExport(ctx)
 	if err != nil {
 		return err
 	}

@@ -57,8 +57,8 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 		"print CSV for the spreadsheets of a language, such as en or de")
 	flags.BoolVar(&o.table, "table", false, "print a table even if the output is not a terminal")
 	flags.BoolVar(&o.timing, "timing", false, "print how long each statement took")
-	flags.BoolVar(&o.linearizable, "linearizable", false,
-		"make reads see every write that any node has acknowledged")
+	flags.BoolVar(&o.linearizable, "linearizable", true,
+		"make reads see every acknowledged write; with =false, read this node's copy, also without a majority")
 	flags.StringVar(&o.connect, "connect", "", "HOST:PORT of the sql listener of a remote node")
 	flags.StringVar(&o.user, "user", "", "with --connect: account to log in as")
 	flags.BoolVar(&o.insecure, "insecure", false, "with --connect: do not check the certificate")
@@ -226,21 +226,24 @@ func (s *sqlShell) printTiming(begun time.Time) {
 func connectSQL(ctx context.Context, c *cli.Invocation, o sqlOptions, password string) (*pgconn.PgConn, error) {
 	target := sqlTarget(c, o, password)
 	target.MailDialect = o.dialect
+	target.Consistency = storage.ConsistencySession
+	if o.linearizable {
+		target.Consistency = storage.ConsistencyLinearizable
+	}
 	return target.Open(ctx)
 }
 
 // sqlTarget returns the connection target that the flags describe.
 func sqlTarget(c *cli.Invocation, o sqlOptions, password string) transfer.SQLTarget {
 	return transfer.SQLTarget{
-		Database:     o.database,
-		Dir:          c.Dir,
-		Mail:         true,
-		Connect:      o.connect,
-		User:         o.user,
-		Password:     password,
-		Insecure:     o.insecure,
-		Linearizable: o.linearizable,
-		Notices:      c.Err,
+		Database: o.database,
+		Dir:      c.Dir,
+		Mail:     true,
+		Connect:  o.connect,
+		User:     o.user,
+		Password: password,
+		Insecure: o.insecure,
+		Notices:  c.Err,
 	}
 }
 

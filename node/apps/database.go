@@ -60,11 +60,12 @@ func (s *Service) afterMail(ctx context.Context) context.Context {
 	return s.store.SQLBackground(ctx)
 }
 
+// consistencyOf returns the consistency of statements from one database object.
 func consistencyOf(all ...app.Statement) storage.Consistency {
-	if len(all) > 0 && all[0].Latest {
-		return storage.ConsistencyLinearizable
+	if len(all) > 0 && !all[0].Latest {
+		return storage.ConsistencySession
 	}
-	return ""
+	return storage.ConsistencyLinearizable
 }
 
 // Query implements [app.Database].

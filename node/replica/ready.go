@@ -97,13 +97,22 @@ func (r *Replica) ReadBarrier(ctx context.Context) error {
 	}
 }
 
-// readIndex is one attempt of ReadBarrier. A follower's concurrent readers share their call to the leader.
+// SQLBarrier is like ReadBarrier, but costs the only voter nothing, and lets it read after a fault.
+func (r *Replica) SQLBarrier(ctx context.Context) error {
+	if r.Raft.KnowsAllWrites() {
+		return nil
+	}
+	return r.ReadBarrier(ctx)
+}
+
+// readIndex is one attempt of ReadBarrier. Concurrent readers share their question to the leader, and the leader's
+// readers their round of heartbeats.
 func (r *Replica) readIndex(ctx context.Context) error {
 	ask := func(ctx context.Context) error {
 		_, err := r.Raft.ReadIndex(ctx)
 		return err
 	}
-	if !r.Raft.FollowsLeader() {
+	if r.Raft.Single() {
 		return ask(ctx)
 	}
 

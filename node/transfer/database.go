@@ -56,11 +56,27 @@ type SQLTarget struct {
 	Dir            datadir.Dir // the local node, used without login if Connect is empty
 	Connect        string      // HOST:PORT of the sql listener of a node
 	User, Password string
-	Insecure       bool // do not verify the server's certificate
-	Linearizable   bool
-	Mail           bool   // statements may read mail.message and the other views
-	MailDialect    string // see [storage.SQLUser]
+	Insecure       bool                // do not verify the server's certificate
+	Consistency    storage.Consistency // empty for the default
+	Mail           bool                // statements may read mail.message and the other views
+	MailDialect    string              // see [storage.SQLUser]
 	Notices        io.Writer
+}
+
+// OpenForExport is like Open, but its session catches up only once, and reads this node's copy if that fails.
+func (t SQLTarget) OpenForExport(ctx context.Context) (*pgconn.PgConn, error) {
+	t.Consistency = ""
+	conn, err := t.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	_ = conn.Exec(ctx, "SELECT count(*) FROM sqlite_schema").Close() // fails without a majority
+	if err := conn.Exec(ctx, "SET trivet.consistency = session").Close(); err != nil {
+		conn.Close(ctx)
+		return nil, SQLError(err)
+	}
+	return conn, nil
 }
 
 // Open opens a session on the local or the remote node.
@@ -92,8 +108,8 @@ func (t SQLTarget) Open(ctx context.Context) (*pgconn.PgConn, error) {
 	} else if t.MailDialect != "" {
 		config.RuntimeParams[mailview.DialectSetting] = t.MailDialect
 	}
-	if t.Linearizable {
-		config.RuntimeParams["trivet.consistency"] = string(storage.ConsistencyLinearizable)
+	if t.Consistency != "" {
+		config.RuntimeParams["trivet.consistency"] = string(t.Consistency)
 	}
 	config.BuildContextWatcherHandler = func(conn *pgconn.PgConn) ctxwatch.Handler {
 		// Cancel the statement on the server and keep the connection.

@@ -15,12 +15,24 @@ import (
 func (wr *writer) attempt(batch []*job) ([]*job, error) {
 	defer wr.d.engine.commits.begin()()
 
+	var newest proof
+	ctx := context.WithoutCancel(batch[0].ctx)
+	if slices.ContainsFunc(batch, wr.needsProof) {
+		var err error
+		if newest, err = wr.beginProof(ctx); err != nil {
+			return batch, err
+		}
+	}
+
 	batch, committed, err := wr.runJobs(batch)
 	if err != nil {
 		return batch, err
 	}
 
 	version, err := committed.Wait()
+	if err == nil {
+		err = wr.finishProof(ctx, newest)
+	}
 	if err != nil {
 		return batch, err
 	}

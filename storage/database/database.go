@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"trivet/internal/base/barrier"
 	"trivet/internal/base/concurrent"
 	"trivet/internal/storage/pages"
 	"trivet/internal/storage/spill"
@@ -63,6 +62,7 @@ type Engine struct {
 	transactions chan struct{} // semaphore for open transactions
 	scheduler    atomic.Pointer[Turn]
 	cluster      atomic.Pointer[sqlhook.Cluster]
+	barrier      atomic.Pointer[func(context.Context) error]
 	commits      commits
 	idle         *idlePool
 }
@@ -100,8 +100,6 @@ type Database struct {
 	views  []string // CREATE VIEW statements on those tables
 
 	readerSlots chan struct{} // semaphore for readers; see [Database.acquireReaderSlot]
-
-	catchUps barrier.Group
 
 	wal        walState
 	diskCredit atomic.Int64 // bytes that commits may write before the next look at the disk

@@ -35,7 +35,15 @@ func (s *Session) Describe(ctx context.Context, sql string) (d Description, err 
 		return *r.Description, nil
 	}
 
-	err = s.borrow(ctx, func(c *conn) error { return c.describe(ctx, sql, &d) })
+	describe := func(c *conn) error { return c.describe(ctx, sql, &d) }
+	if err = s.borrow(ctx, describe); err == nil || !s.Confirm || s.tx != nil && s.tx.w != nil {
+		return d, err
+	}
+
+	if err := s.catchUp(ctx, 0); err != nil { // its table may just have been created elsewhere
+		return d, err
+	}
+	err = s.borrow(ctx, describe)
 	return d, err
 }
 

@@ -22,7 +22,7 @@ var errOutOfOrder = errors.New("the statements of a pipeline were not run as ann
 
 // sendable returns [Statement.Following] as the leader needs it, or nil if each statement must go alone.
 func (s *Session) sendable(ctx context.Context, following []Statement) []Statement {
-	if s.Linearizable || !s.abortOnError {
+	if !s.abortOnError {
 		return nil
 	}
 
@@ -124,6 +124,9 @@ func (j *Job) advance(done Outcome, took time.Duration, next Statement) {
 	if !done.Kind.ReadOnly {
 		j.LastID = done.LastInsertID
 	}
+
+	// All statements had arrived when the first query asked the majority.
+	next.Confirm = j.Statements[0].Confirm && !j.Statements[0].isQuery()
 	j.Statements = []Statement{next}
 	j.Step.First = false
 }

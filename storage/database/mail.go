@@ -99,6 +99,7 @@ func (s *Session) submitted(ctx context.Context, statements []Statement) []State
 	for i := range statements {
 		statements[i].Viewer = s.Viewer.In(ctx)
 		statements[i].Account = s.Account
+		statements[i].Confirm = s.Confirm
 		statements[i].knownVerb = verbOf(statements[i].SQL)
 	}
 	return statements

@@ -36,7 +36,7 @@ func (s *Session) runPrivate(ctx context.Context, in Statement, sink Sink) (out 
 		t.lockEnds = t.begun.Add(holdTime(s.conflictedDuration))
 	}
 	if err == nil && t.w == nil {
-		if err = s.enter(ctx); err == nil {
+		if err = s.enter(ctx, in); err == nil {
 			err = s.appendAgain(ctx)
 		}
 	}
@@ -54,10 +54,10 @@ func (s *Session) runPrivate(ctx context.Context, in Statement, sink Sink) (out 
 }
 
 // enter acquires a workspace for the transaction's first statement.
-func (s *Session) enter(ctx context.Context) error {
+func (s *Session) enter(ctx context.Context, in Statement) error {
 	s.db.wal.awaitDrain(ctx, true)
-	if s.Before != nil {
-		if err := s.Before(ctx); err != nil {
+	if in.ending() == "" { // an empty transaction can end without a majority
+		if err := s.catchUp(ctx, in.Arrival); err != nil {
 			return err
 		}
 	}
@@ -186,6 +186,7 @@ func (s *Session) runAppending(ctx context.Context, in Statement, sink Sink) (
 		t.lastID = s.lastID
 	}
 
+	in.Confirm = s.Confirm
 	r, err := t.shared.run(ctx, stepRun, in, sink)
 	if state := StateOf(err); state == stateContended || state == StateConflict {
 		return out, false, nil

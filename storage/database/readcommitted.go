@@ -69,20 +69,20 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 		return Outcome{Kind: StatementKind{ReadOnly: true}, Text: in.SQL}, "", nil
 	}
 
-	if s.Linearizable || t.shared == nil && in.Snapshot {
+	if s.BeforeWrites || t.shared == nil && in.Snapshot {
 		if err := s.catchUp(ctx, in.Arrival); err != nil {
 			return out, "", err
 		}
 	}
 
 	if t.shared == nil && !in.Snapshot && !in.migrates(t.privilege) && !in.skipsReader(t.privilege) {
-		if !s.Linearizable && in.readsLocally() {
+		if !s.BeforeWrites && in.readsLocally() {
 			if err := s.catchUp(ctx, in.Arrival); err != nil {
 				return out, "", err
 			}
 		}
 
-		out, rest, writes, err := s.runReading(ctx, in, t.privilege, sink)
+		out, rest, writes, err := s.tryReading(ctx, in, t.privilege, sink)
 		if err != nil || !writes {
 			return out, rest, err
 		}
@@ -92,6 +92,7 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 		s.share(in)
 	}
 
+	in.Confirm = s.Confirm && !s.hasCaughtUp(in.Arrival)
 	in.Following = s.sendable(ctx, in.Following)
 	r, err := t.shared.run(ctx, stepRun, in, sink)
 	s.lastID = t.shared.lastID
@@ -127,8 +128,8 @@ func (in Statement) skipsReader(privilege Privilege) bool {
 // readsLocally reports whether the statement's result may depend on this node's copy.
 func (in Statement) readsLocally() bool {
 	switch in.verb() {
-	case "BEGIN", "INSERT", "UPDATE", "DELETE":
-		return !in.ReadCommitted
+	case "BEGIN", "INSERT", "REPLACE", "UPDATE", "DELETE":
+		return false
 	}
 	return true
 }

@@ -55,7 +55,7 @@ func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) 
 func (s *Session) admitInspection(ctx context.Context, in Statement) (err error) {
 	switch {
 	case s.lockingClient() != nil:
-		_, err = s.admitWrite(ctx)
+		_, err = s.access(ctx)
 	case s.tx == nil || s.tx.w == nil:
 		_, err = s.admit(ctx, in.Arrival)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +18,16 @@ import (
 // that a revoked grant takes effect at once.
 type Access func(ctx context.Context) (Privilege, error)
 
+// Freshness says how a session learns of the changes that other nodes have made. The zero value never waits.
+type Freshness struct {
+	// Before, if set, is called before a statement or a transaction reads this node's copy.
+	Before func(ctx context.Context) error
+	// Confirm sets [Statement.Confirm] for the statements that the leader executes.
+	Confirm bool
+	// BeforeWrites has Before called for those too, because a leader of release 0.7.0 ignores Confirm.
+	BeforeWrites bool
+}
+
 // Session is one client's connection to a database. It is not safe for concurrent use.
 type Session struct {
 	db     *Database
@@ -24,12 +35,7 @@ type Session struct {
 	// If abortOnError is set, an error aborts the transaction, as in PostgreSQL. Otherwise it
 	// undoes only the statement, as in SQLite.
 	abortOnError bool
-	// Before, if set, is called before a transaction first reads, and can wait for changes from
-	// other nodes.
-	Before func(ctx context.Context) error
-	// Linearizable has Before called for writes and batches too. One that changes nothing does not pass
-	// through the log, so a former leader could answer it.
-	Linearizable bool
+	Freshness
 	// Viewer, if set, lets the session's statements read the mail views.
 	Viewer *mailview.Viewer
 	// Account is the ID of the account whose share of the disk the session's temporary data use.
@@ -40,7 +46,6 @@ type Session struct {
 	mu                 sync.Mutex
 	tx                 *transaction
 	conflictedDuration time.Duration // duration of the last transaction if it lost a conflict, otherwise 0
-	isBehind           bool          // the last call of Before has not reached the leader
 	lastID             int64
 	caughtUp           uint64 // the last [Statement.Arrival] for which Before has succeeded
 }
@@ -57,34 +62,37 @@ func (s *Session) Close() {
 
 // admit returns the session's privilege, after calling Before.
 func (s *Session) admit(ctx context.Context, arrival uint64) (Privilege, error) {
-	privilege, err := s.access(ctx)
-	if err == nil {
-		err = s.catchUp(ctx, arrival)
+	if err := s.catchUp(ctx, arrival); err != nil {
+		return PrivilegeNone, err
 	}
-	return privilege, err
+	return s.access(ctx)
 }
 
 // catchUp calls Before, unless that was done after a statement's arrival. That call has covered every
 // commit that the client could know of when it sent the statement.
 func (s *Session) catchUp(ctx context.Context, arrival uint64) error {
-	if s.Before == nil || arrival != 0 && arrival <= s.caughtUp && !s.Linearizable {
+	if s.Before == nil || s.hasCaughtUp(arrival) || ctx.Value(locally{}) != nil {
 		return nil
 	}
 
-	s.isBehind = false
-	if err := s.Before(context.WithValue(ctx, catchingUp{}, s)); err != nil {
+	if err := s.Before(ctx); err != nil {
 		return err
 	}
 	s.caughtUp = max(s.caughtUp, arrival)
 	return nil
 }
 
-// admitWrite is like admit for statements that the leader executes.
-func (s *Session) admitWrite(ctx context.Context) (Privilege, error) {
-	if s.Linearizable {
-		return s.admit(ctx, 0)
+func (s *Session) hasCaughtUp(arrival uint64) bool { return arrival != 0 && arrival <= s.caughtUp }
+
+// admitWrite is like admit for statements that the leader executes. It catches up if they need more than the
+// session's privilege, which may just have been raised.
+func (s *Session) admitWrite(ctx context.Context, arrival uint64, statements ...Statement) (Privilege, error) {
+	privilege, err := s.access(ctx)
+	lacksGrant := privilege < PrivilegeWrite || privilege < PrivilegeOwn && slices.ContainsFunc(statements, Statement.redefines)
+	if err == nil && (s.BeforeWrites || lacksGrant) {
+		return s.admit(ctx, arrival)
 	}
-	return s.access(ctx)
+	return privilege, err
 }
 
 // Run executes the first statement of in.SQL, sends its rows to sink, and returns the remaining
@@ -96,7 +104,6 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 	in.Viewer = s.Viewer.In(ctx)
 	in.Account = s.Account
 	in.knownVerb = verbOf(in.SQL)
-	defer s.warnIfBehind(&out)
 
 	if s.tx != nil && s.tx.trial || in.Trial && in.knownVerb == "BEGIN" {
 		in.keepPrivate()
@@ -105,9 +112,11 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 		return s.runTallied(ctx, in, sink)
 	}
 
-	privilege, err := s.access(ctx)
-	if err == nil && (s.Linearizable || in.readsLocally()) {
-		err = s.catchUp(ctx, in.Arrival)
+	var privilege Privilege
+	if in.readsLocally() {
+		privilege, err = s.admit(ctx, in.Arrival)
+	} else {
+		privilege, err = s.admitWrite(ctx, in.Arrival)
 	}
 	if err != nil {
 		return out, "", err
@@ -115,11 +124,12 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 
 	if s.db.tables != nil || !in.skipsReader(privilege) {
 		writes := false
-		if out, rest, writes, err = s.runReading(ctx, in, privilege, sink); err != nil || !writes {
+		if out, rest, writes, err = s.tryReading(ctx, in, privilege, sink); err != nil || !writes {
 			return out, rest, err
 		}
 	}
 
+	in.Confirm = s.Confirm && !in.readsLocally() && !s.hasCaughtUp(in.Arrival)
 	in.SQL = in.SQL[:len(in.SQL)-len(rest)]
 	if out.Kind.Transaction != "" || out.Kind.Savepoint != "" {
 		err = s.control(in.SQL, out.Kind, privilege)
@@ -134,11 +144,18 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 	return out, rest, err
 }
 
-// warnIfBehind adds a warning to the outcome of a query that may have read an outdated state.
-func (s *Session) warnIfBehind(out *Outcome) {
-	if s.isBehind && out.Kind.ReadOnly && out.Kind.Needs == PrivilegeRead && s.lockingClient() == nil {
-		out.Warning = errBehind.Error()
+// tryReading is like runReading. A write has not caught up, so if it fails, its table may just have been
+// created elsewhere: it then catches up and tries again.
+func (s *Session) tryReading(ctx context.Context, in Statement, privilege Privilege, sink Sink) (out Outcome, rest string, writes bool, err error) {
+	out, rest, writes, err = s.runReading(ctx, in, privilege, sink)
+	if err == nil || !s.Confirm || in.readsLocally() {
+		return out, rest, writes, err
 	}
+
+	if err := s.catchUp(ctx, in.Arrival); err != nil {
+		return out, "", false, err
+	}
+	return s.runReading(ctx, in, privilege, sink)
 }
 
 // runReading executes a statement on a read-only connection, or reports that it writes.
@@ -233,7 +250,7 @@ func (s *Session) Transaction(ctx context.Context, statements []Statement) (JobR
 		return JobResult{}, fail(StateInTransaction, "", "a transaction is open")
 	}
 
-	privilege, err := s.admitWrite(ctx)
+	privilege, err := s.admitWrite(ctx, 0, statements...)
 	if err != nil {
 		return JobResult{}, err
 	}
@@ -251,7 +268,7 @@ func (s *Session) Each(ctx context.Context, statements []Statement) ([]JobResult
 	defer s.mu.Unlock()
 
 	errs := make([]error, len(statements))
-	privilege, err := s.admitWrite(ctx)
+	privilege, err := s.admitWrite(ctx, 0, statements...)
 	if s.tx != nil {
 		err = fail(StateInTransaction, "", "a transaction is open")
 	}

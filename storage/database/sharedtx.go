@@ -35,6 +35,7 @@ type sharedTx struct {
 	polling      string // its session while it waits for a lease, or ""
 	needsWriter  bool   // it must run on the writer's workspace
 	committing   bool   // it is COMMIT
+	proof        proof  // of the last write that has asked for one
 
 	// The holder of the turn owns these, except that the transaction keeps own and set while it is aside.
 	own          *workspace // nil unless it is detached
@@ -501,6 +502,9 @@ func (t *sharedTx) commit(ctx context.Context, s *step) (r stepResult, err error
 			t.close()
 		}
 
+		if err == nil {
+			err = t.wr.finishProof(ctx, t.proof)
+		}
 		if errors.Is(err, ErrVersion) {
 			return r, errWriterLost
 		}

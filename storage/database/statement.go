@@ -72,6 +72,8 @@ type Statement struct {
 	Tally bool `cbor:"20,keyasint,omitempty"`
 	// Account is set by the session; see [Session.Account].
 	Account int64 `cbor:"30,keyasint,omitempty"`
+	// Confirm is set by the session, and has the executing node make sure that it has the newest state.
+	Confirm bool `cbor:"31,keyasint,omitempty"`
 	// Arrival, unless it is 0, numbers the inputs of a session in ascending order. Statements that have
 	// arrived together share one call of [Session.Before].
 	Arrival uint64 `cbor:"-"`

@@ -34,7 +34,7 @@ const (
 	stepCommit
 	stepRollBack
 	stepRenew   // renews the lease
-	stepCatchUp // does nothing; see [Database.CatchUp]
+	stepCatchUp // does nothing; a node of release 0.7.0 sends it before it reads
 	stepExclude // see [sharedTx.exclude]
 	stepLocks   // answers [Statement.Locks]
 	stepCancel  // cancels the job whose [Job.ID] is in place of the transaction
@@ -95,6 +95,10 @@ func (wr *writer) step(ctx context.Context, j *Job, sink Sink) (r stepResult, er
 	if j.isForOtherTerm(wr.d.engine.leaderTerm()) {
 		t.close()
 		return r, errWriterLost
+	}
+	if err := t.confirmStep(ctx, j.Statements[0]); err != nil {
+		t.close()
+		return r, err
 	}
 
 	switch j.Step.Kind {

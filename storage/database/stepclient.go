@@ -3,7 +3,6 @@ package database
 import (
 	"cmp"
 	"context"
-	"errors"
 	"math/rand/v2"
 	"time"
 )
@@ -167,40 +166,6 @@ func (c *stepClient) cancelUntil(answered <-chan struct{}) {
 		}
 	}
 }
-
-// CatchUp waits until this node has all that the leader has acknowledged. It is quicker than a
-// linearizable read, because the leader does not confirm its office with a majority. If the leader
-// cannot be reached, it returns without an error, so that reads continue with a warning. Concurrent callers
-// share a request.
-func (d *Database) CatchUp(ctx context.Context) error {
-	err := errBehind
-	if d.host.Forwards() {
-		err = d.catchUps.Do(ctx, d.askToCatchUp)
-	}
-	if err != nil && ctx.Err() != nil {
-		return canceled(ctx)
-	}
-
-	if s, ok := ctx.Value(catchingUp{}).(*Session); ok && err != nil {
-		_, leads := d.engine.Cluster().Term()
-		s.isBehind = !leads
-	}
-	return nil
-}
-
-func (d *Database) askToCatchUp(ctx context.Context) error {
-	_, asked, err := d.host.RunElsewhere(ctx, []Job{{Statements: make([]Statement, 1), Step: &step{Kind: stepCatchUp}}})
-	if !asked {
-		return errBehind
-	}
-	return err
-}
-
-// catchingUp is the context key of the session that calls its Before.
-type catchingUp struct{}
-
-var errBehind = errors.New("this node cannot reach the leader, so the answer may lack recent changes; " +
-	"SET trivet.consistency = linearizable to get an error instead")
 
 // keepLease renews the transaction's lease until stopLease is called.
 func (c *stepClient) keepLease() {

@@ -7,6 +7,12 @@ import (
 // runOnViews executes a statement of a transaction on virtual tables. They have no snapshots: each
 // statement sees the current data.
 func (s *Session) runOnViews(ctx context.Context, in Statement, sink Sink) (out Outcome, rest string, err error) {
+	if in.ending() == "" {
+		if err := s.catchUp(ctx, in.Arrival); err != nil {
+			return out, "", err
+		}
+	}
+
 	out, rest, control, err := s.runReading(ctx, in, s.tx.privilege, sink)
 	if err != nil || !control {
 		return out, rest, err
@@ -26,6 +32,10 @@ func (s *Session) runOnViews(ctx context.Context, in Statement, sink Sink) (out 
 
 // runAllOnViews executes read statements on virtual tables, and buffers their rows.
 func (s *Session) runAllOnViews(ctx context.Context, statements []Statement, privilege Privilege) (JobResult, error) {
+	if err := s.catchUp(ctx, 0); err != nil {
+		return JobResult{}, err
+	}
+
 	var result JobResult
 	left := s.db.engine.Limits.ReturnBytes
 	for _, in := range statements {

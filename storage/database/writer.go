@@ -24,7 +24,9 @@ type writer struct {
 	turn              turnLock
 	locks             writeset.Locks
 	counters          counters
-	usesAdvisoryLocks atomic.Bool // a statement has taken an advisory lock
+	usesAdvisoryLocks atomic.Bool   // a statement has taken an advisory lock
+	proposed          atomic.Uint64 // numbers the proposals of the pipeline
+	logged            atomic.Uint64 // the number of the last that has entered the log
 
 	// The holder of the turn owns these.
 	w          *workspace      // may be nil
@@ -226,7 +228,12 @@ func (wr *writer) rebase() (err error) {
 		wr.pipe = &pages.Pipeline{Bulky: wr.cleanUp, Coming: wr.turn.Waiting,
 			Refused: func(err error) bool { return StateOf(err) == StateFull },
 			Propose: func(ctx context.Context, base uint64, o *pages.Overlay, rows []RowChange) (uint64, error) {
-				return wr.d.replicate(precondition.InTerm(ctx, term), base, o, rows, nil)
+				number := wr.proposed.Add(1)
+				version, err := wr.d.replicate(precondition.InTerm(ctx, term), base, o, rows, nil)
+				if err == nil && version != base {
+					wr.logged.Store(number)
+				}
+				return version, err
 			}}
 	}
 

@@ -134,12 +134,9 @@ func (s *Store) DatabaseChanges(
 // feedCaughtUp waits until this node has applied all acknowledged writes. It returns false if there
 // is no leader or the node is too far behind.
 func (s *Store) feedCaughtUp(ctx context.Context) bool {
-	if s.barrier == nil {
-		return true
-	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), feedCatchUp)
 	defer cancel()
-	return s.barrier(ctx) == nil
+	return s.executor.CatchUp(ctx) == nil
 }
 
 // databaseChanges is one read of [Store.DatabaseChanges], without waiting. It returns errNoVersion if

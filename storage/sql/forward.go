@@ -11,7 +11,6 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"trivet/internal/pgsql/dialect"
 	"trivet/storage/database"
 	"trivet/storage/engine"
 )
@@ -78,26 +77,6 @@ func mustForwardDecoding() cbor.DecMode {
 // Forwards reports whether requests can be forwarded to a leader.
 func (h *host) Forwards() bool {
 	return h.store.forward != nil && h.store.isFollower()
-}
-
-// defaultBarrier returns the barrier of a session that has asked for no consistency. Applications
-// written for PostgreSQL expect each connection to see what any other has committed, so in a
-// database of that dialect a follower first catches up with the leader.
-func (h *host) defaultBarrier() func(context.Context) error {
-	name := ""
-	return func(ctx context.Context) (err error) {
-		if err := h.store.waitSettled(ctx); err != nil {
-			return err
-		}
-
-		if _, leads := h.store.executor.Cluster().Term(); name == "" && (!leads || h.Forwards()) {
-			name, err = h.store.dialectOf(ctx, h.id, h.store.engine.Machine().Applied())
-		}
-		if err != nil || name != dialect.PostgreSQL {
-			return err
-		}
-		return h.CatchUp(ctx)
-	}
 }
 
 // RunElsewhere implements [database.Host]. It forwards jobs to the leader, after setting their Term.

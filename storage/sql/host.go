@@ -48,10 +48,6 @@ type host struct {
 	feed  bool
 }
 
-// SetSQLBarrier sets the function that waits until this node has applied all acknowledged writes.
-// Without it, linearizable reads are refused.
-func (s *Store) SetSQLBarrier(f func(ctx context.Context) error) { s.barrier = f }
-
 // host returns the host of a database, creating it on first use.
 func (s *Store) host(id int64) *host {
 	s.mu.Lock()

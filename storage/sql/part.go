@@ -77,7 +77,6 @@ type Store struct {
 	translator Translator
 	guards     atomic.Pointer[func(int64) ([]sqlhook.Guard, error)]
 
-	barrier    func(ctx context.Context) error
 	forward    SQLElsewhere
 	isFollower func() bool
 	holds      holds // of other nodes

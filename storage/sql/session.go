@@ -61,19 +61,6 @@ type SQLSession interface {
 	Close()
 }
 
-// Consistency specifies how fresh a session's reads must be.
-type Consistency string
-
-// The consistencies.
-const (
-	// ConsistencyLocal reads what this node has.
-	ConsistencyLocal Consistency = "local"
-	// ConsistencySession is local, and includes what this session wrote.
-	ConsistencySession Consistency = "session"
-	// ConsistencyLinearizable includes all that was acknowledged anywhere before.
-	ConsistencyLinearizable Consistency = "linearizable"
-)
-
 // Database describes a user's database.
 type Database struct {
 	ID      int64  `json:"id"`
@@ -182,6 +169,9 @@ type SQLUser struct {
 	// Translated makes a session on an auto database, or on mail in that dialect, read statements as a
 	// connection by PostgreSQL's protocol does.
 	Translated bool
+	// AtOnce promises that the client has asked for all statements before the session is opened, as in an HTTP
+	// request. They then share one question to the leader.
+	AtOnce bool
 	// TimeZone is the initial time zone of a session that is translated; empty for UTC.
 	TimeZone string
 }
@@ -211,7 +201,7 @@ func (s *Store) OpenSQL(
 func (s *Store) openSQL(
 	ctx context.Context, user SQLUser, name string, consistency Consistency,
 ) (SQLSession, error) {
-	before, err := s.barrierFor(consistency)
+	fresh, err := s.freshness(ctx, user, consistency)
 	if err != nil {
 		return nil, err
 	}
@@ -219,11 +209,18 @@ func (s *Store) openSQL(
 		return nil, errConfined
 	}
 	if name == MailDatabase {
-		return s.openViews(ctx, user, before, consistency == ConsistencyLinearizable)
+		return s.openViews(ctx, user, fresh)
 	}
 
 	asOf := s.catalogue.Load()
 	found, err := s.cachedAccess(ctx, asOf, user, name)
+	if err == nil && found.may == database.PrivilegeNone && fresh.Confirm { // it may just have been created or granted
+		if err := s.catchUp(ctx); err != nil {
+			return nil, err
+		}
+		asOf = s.catalogue.Load()
+		found, err = s.sqlAccess(ctx, user, name)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -250,40 +247,6 @@ func (s *Store) openSQL(
 	session := s.host(found.id).NewSession(access)
 	session.Viewer = user.viewer()
 	session.Account = user.AccountID
-	session.Before = before
-	session.Linearizable = consistency == ConsistencyLinearizable
-	if consistency == "" {
-		session.Before = s.host(found.id).defaultBarrier()
-	}
+	session.Freshness = fresh
 	return session, nil
-}
-
-// barrierFor returns the function by which a session waits until its reads have consistency c, or nil
-// if they need not wait.
-func (s *Store) barrierFor(c Consistency) (func(context.Context) error, error) {
-	switch c {
-	case ConsistencyLocal:
-		return nil, nil
-	case ConsistencySession, "":
-		return s.waitSettled, nil
-	case ConsistencyLinearizable:
-		if s.barrier == nil {
-			return nil, engine.Fail("open a session", engine.KindUnavailable,
-				"linearizable reads must ask the leader, and this store is not part of a running node: "+
-					"connect to a running node, or use the consistency session")
-		}
-		return func(ctx context.Context) error { return SQLErrorOf(s.barrier(ctx)) }, nil
-	}
-
-	return nil, engine.Fail("open a session", engine.KindInvalid,
-		"the consistency is local, session or linearizable")
-}
-
-// waitSettled keeps a new leader from answering before it has applied its predecessor's commits.
-func (s *Store) waitSettled(ctx context.Context) error {
-	if err := s.executor.Cluster().WaitSettled(ctx); err != nil {
-		return &SQLError{State: database.StateCanceled, Err: err,
-			Message: "the statement was cancelled while the new leader caught up"}
-	}
-	return nil
 }

@@ -380,9 +380,7 @@ func (s viewSession) Close() {
 }
 
 // openViews opens a session on the database mail.
-func (s *Store) openViews(
-	ctx context.Context, user SQLUser, before func(context.Context) error, linearizable bool,
-) (SQLSession, error) {
+func (s *Store) openViews(ctx context.Context, user SQLUser, fresh database.Freshness) (SQLSession, error) {
 	definitions, err := viewDefinitions(user.MailDialect)
 	if err != nil {
 		return nil, err
@@ -402,8 +400,7 @@ func (s *Store) openViews(
 
 	views := s.executor.Views(tables, definitions)
 	session := views.NewSession(v.access(user))
-	session.Before = before
-	session.Linearizable = linearizable
+	session.Freshness = fresh
 	session.Viewer = user.viewer()
 	session.Account = user.AccountID
 	return viewSession{session, views, v}, nil

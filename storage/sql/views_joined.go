@@ -106,7 +106,7 @@ func threadTable() *viewTable {
 // threads queries the view thread in the database mail.
 func (v *viewer) threads(ctx context.Context, q viewQuery) (pages, error) {
 	session, err := v.store.openViews(ctx, SQLUser{AccountID: v.id, Admin: v.seesAll, Operator: v.id == 0, Confined: v.confined,
-		MailDialect: dialect.SQLite}, nil, false)
+		MailDialect: dialect.SQLite}, database.Freshness{})
 	if err != nil {
 		return nil, err
 	}

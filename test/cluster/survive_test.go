@@ -313,7 +313,7 @@ func TestTransfer(t *testing.T) {
 	}
 }
 
-// TestReadsWaitForAnElection: a linearizable read is answered although the leader freezes, and
+// TestReadsWaitForAnElection: a read is answered although the leader freezes, and
 // refused once there is no majority.
 func TestReadsWaitForAnElection(t *testing.T) {
 	t.Parallel()
@@ -321,7 +321,7 @@ func TestReadsWaitForAnElection(t *testing.T) {
 	c.Nodes[0].MakeShop()
 	c.Settle()
 	read := func(n *harness.Node) error {
-		_, err := n.Try("", "sql", "-d", "shop", "--linearizable", "-c", "SELECT count(*) FROM item")
+		_, err := n.Try("", "sql", "-d", "shop", "-c", "SELECT count(*) FROM item")
 		return err
 	}
 	leader := c.Leader()

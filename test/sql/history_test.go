@@ -15,8 +15,8 @@ import (
 )
 
 // TestSQLHistory reads and writes registers by SQL on all nodes while a nemesis
-// kills, stops, slows and cuts off nodes and sets clocks: the history is
-// linearizable. `make nemesis` lets it last for ten minutes.
+// kills, stops, slows and cuts off nodes and sets clocks: with the defaults, the history is
+// linearizable in each dialect. `make nemesis` lets it last for ten minutes.
 func TestSQLHistory(t *testing.T) {
 	t.Parallel()
 	long := 12 * time.Second
@@ -24,22 +24,24 @@ func TestSQLHistory(t *testing.T) {
 		long = harness.NemesisTime(t)
 	}
 	c, clocks := harness.NewTormented(t, long)
-	c.CreateDatabase("shop")
-	c.Nodes[0].MustSQL("CREATE TABLE register (k INTEGER PRIMARY KEY, v INTEGER)")
-	keys := 4 + int(long/time.Second)/2
+	keys := 3 * (2 + int(long/time.Second)/6)
+	for _, dialect := range freshDialects {
+		createDatabaseIn(c, dialect, dialect)
+		c.Nodes[0].Command("", "sql", "-d", dialect, "-c", "CREATE TABLE register (k INTEGER PRIMARY KEY, v INTEGER)")
+	}
 	for k := range keys {
-		c.Nodes[0].MustSQL(fmt.Sprintf("INSERT INTO register VALUES (%d, 0)", k))
+		c.Nodes[0].Command("", "sql", "-d", registerDatabase(k), "-c", fmt.Sprintf("INSERT INTO register VALUES (%d, 0)", k))
 	}
 	h := make([]harness.History, keys)
 	begin := time.Now()
 	var stop atomic.Bool
 	var clients sync.WaitGroup
-	for client := range 6 {
+	for client := range 9 {
 		clients.Go(func() {
 			random := harness.WorkerRandom(client)
 			for value := 1; !stop.Load(); value++ {
 				// A few registers at a time, so that there are several clients for each.
-				k := (int(time.Since(begin)/(2*time.Second))*2 + random.IntN(2)) % keys
+				k := (int(time.Since(begin)/(2*time.Second))*3 + random.IntN(3)) % keys
 				useRegister(c, &h[k], client, k, value*10+client, random, begin)
 				time.Sleep(time.Duration(random.IntN(30)) * time.Millisecond)
 			}
@@ -61,6 +63,9 @@ func TestSQLHistory(t *testing.T) {
 	c.Agree()
 	t.Logf("%v; %d operations, %d of them with an outcome that is not known", did, operations, unknown)
 }
+
+// registerDatabase returns the database of a register, which is named after its dialect.
+func registerDatabase(k int) string { return freshDialects[k%len(freshDialects)] }
 
 type (
 	// registerInput is a write, a read, or a write only if the register has a value.
@@ -96,7 +101,7 @@ var registerModel = porcupine.Model{
 // useRegister does one operation by one node, and enters it into the history.
 func useRegister(c *harness.Cluster, h *harness.History, client, k, value int, random *rand.Rand, begin time.Time) {
 	in := registerInput{kind: []string{"read", "read", "write", "exchange"}[random.IntN(4)], value: value}
-	request := harness.SQLRequest{Consistency: "linearizable"}
+	request := harness.SQLRequest{Database: registerDatabase(k)}
 	sql := fmt.Sprintf("SELECT v FROM register WHERE k = %d", k)
 	switch in.kind {
 	case "write":

@@ -207,15 +207,15 @@ func TestPrepareAfterChangeOfKnownTable(t *testing.T) {
 	}
 }
 
-// A linearizable session sends its statements one by one, so preparing the later ones early would be wasted.
-func TestLinearizablePipelineCostsLinearCalls(t *testing.T) {
+// A session with a statement_timeout sends its statements one by one, so preparing the later ones early would be wasted.
+func TestTimedPipelineCostsLinearCalls(t *testing.T) {
 	t.Parallel()
 	const statements = 30
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}})
 	createDatabaseIn(c, "postgresql", "app")
 	c.HandOver(c.Nodes[0])
 	follower := openSession(c.Nodes[1], "app")
-	follower.value("SET trivet.consistency = linearizable")
+	follower.value("SET statement_timeout = '1min'")
 	follower.value("BEGIN; CREATE TABLE piped (n int)")
 
 	before := c.Nodes[1].Metric("trivet_raft_leader_calls_total")

@@ -30,7 +30,6 @@ const schedulesPath = "/sql/shop/schedules"
 
 func newReporting(t *testing.T) reporting {
 	site := formtest.NewSite(t, func(f *storagetest.Fixture, shell *web.Shell) {
-		f.SetSQLBarrier(func(context.Context) error { return nil })
 		submitter := submit.New(submit.Config{Hostname: "mail.example.org", Store: f.Store, Scripts: f.Store.Scripts(),
 			Preferences: f.Store, Clock: f.Clock.Now, Logger: slog.New(slog.DiscardHandler)})
 		service := &querymail.Service{Store: f.Store, Now: f.Clock.Now, Query: sql.RunSaved,

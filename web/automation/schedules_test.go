@@ -16,7 +16,6 @@ import (
 
 func TestScheduleSavedForANewDatabaseRuns(t *testing.T) {
 	f, ctx := storagetest.NewFixture(t), t.Context()
-	f.SetSQLBarrier(func(context.Context) error { return nil })
 	submitter := submit.New(submit.Config{Hostname: "mail.example.org",
 		Store: f.Store, Scripts: f.Store.Scripts(), Preferences: f.Store, Clock: f.Clock.Now,
 		Logger: slog.New(slog.DiscardHandler)})

@@ -73,6 +73,7 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user caller) error 
 	}
 
 	user.MailDialect = in.Dialect
+	user.AtOnce = hasQuery(statements)
 	session, err := s.open(r, user, in.Database, in.Consistency)
 	if err != nil {
 		return err
@@ -93,7 +94,7 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user caller) error 
 		if err == nil {
 			writeJSON(w, http.StatusOK, map[string]any{"results": results})
 		}
-		return err
+		return withWayOut(err)
 	}
 
 	results, errs := runEach(r.Context(), session, statements, &memory)

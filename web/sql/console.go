@@ -188,7 +188,14 @@ func (c *Console) open(ctx context.Context, v *web.Visit, database string, consi
 	return c.store.OpenSQL(ctx, sqlUserOf(v), database, consistency)
 }
 
+// openNewest is like open, for pages that also work without a majority; see [newestOrLocal].
+func (c *Console) openNewest(ctx context.Context, v *web.Visit, database string) (storage.SQLSession, error) {
+	return newestOrLocal(func(consistency storage.Consistency) (storage.SQLSession, error) {
+		return c.open(ctx, v, database, consistency)
+	})
+}
+
 // sqlUserOf returns the user as whom a visitor's own statements run.
 func sqlUserOf(v *web.Visit) storage.SQLUser {
-	return storage.SQLUser{AccountID: v.Account.ID, Admin: v.Account.Admin, Mail: true}
+	return storage.SQLUser{AccountID: v.Account.ID, Admin: v.Account.Admin, Mail: true, AtOnce: true}
 }

@@ -164,7 +164,7 @@ func (c *Console) openFiles(r *http.Request, v *web.Visit) (storage.SQLSession, 
 		return nil, databaseEntry{}, web.ErrNotFound
 	}
 
-	session, err := c.open(r.Context(), v, name, storage.ConsistencyLocal)
+	session, err := c.openNewest(r.Context(), v, name)
 	if err != nil {
 		return nil, databaseEntry{}, err
 	}

@@ -17,6 +17,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
+	"trivet/storage/database"
 	"trivet/web"
 )
 
@@ -157,6 +158,9 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 	}
 
 	e, err := c.newExecution(ctx, v, q)
+	if errors.Is(err, storage.ErrUnconfirmed) {
+		return c.offerLocal(ctx, w, r, v, q)
+	}
 	if err != nil {
 		return err
 	}
@@ -176,6 +180,25 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 	p.Saves = r.URL.Query().Has(keySaving)
 	p.editing = parseEditing(r.URL.Query())
 	return c.showResult(ctx, w, r, v, e, p)
+}
+
+// offerLocal shows the page of a query that needs a majority. Run then reads this node's copy.
+func (c *Console) offerLocal(ctx context.Context, w http.ResponseWriter, r *http.Request, v *web.Visit, q query) error {
+	q.Consistency = storage.ConsistencyLocal
+	e, err := c.newExecution(ctx, v, q)
+	if err != nil {
+		return err
+	}
+	defer e.close()
+
+	p, err := c.prepare(ctx, v, e)
+	if err != nil {
+		return err
+	}
+	if q.SQL == "" {
+		return c.render(w, r, v, p, nil)
+	}
+	return c.render(w, r, v, p, &storage.SQLError{State: database.StateUnavailable, Message: v.T("sql.unconfirmed")})
 }
 
 // showResult runs the statement unless it writes, and shows the page.
@@ -219,6 +242,9 @@ func (c *Console) newExecution(ctx context.Context, v *web.Visit, q query) (*exe
 	}
 
 	session, err := question.Open(ctx, c.store, sqlUserOf(v), q.Database, q.Reading, q.Consistency)
+	if errors.Is(err, storage.ErrUnconfirmed) {
+		return nil, consoleError(err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -139,7 +139,7 @@ func (c *Console) newTable(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	f := tableForm{Database: r.PathValue("database")}
 	status := http.StatusOK
 
-	session, err := c.open(ctx, v, f.Database, storage.ConsistencyLocal)
+	session, err := c.openNewest(ctx, v, f.Database)
 	if err != nil {
 		return err
 	}

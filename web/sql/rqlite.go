@@ -190,8 +190,8 @@ func (s *Server) rqliteExecute(w http.ResponseWriter, r *http.Request, user call
 	return nil
 }
 
-// rqliteLevels maps rqlite's consistency levels to Trivet's.
-var rqliteLevels = map[string]storage.Consistency{"strong": storage.ConsistencyLinearizable, "linearizable": storage.ConsistencyLinearizable}
+// rqliteLevels has those of rqlite's consistency levels that do not get the default.
+var rqliteLevels = map[string]storage.Consistency{"none": storage.ConsistencySession}
 
 func (s *Server) rqliteQuery(w http.ResponseWriter, r *http.Request, user caller) error {
 	var statements []storage.SQLStatement
@@ -212,6 +212,7 @@ func (s *Server) rqliteQuery(w http.ResponseWriter, r *http.Request, user caller
 // results. They form one transaction if options ask for that or they turn foreign keys off.
 func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user caller, options url.Values, statements []storage.SQLStatement, consistency storage.Consistency) error {
 	began := time.Now()
+	user.AtOnce = hasQuery(statements)
 	session, err := s.open(r, user, options.Get("db"), consistency)
 	if err != nil {
 		return err
@@ -223,17 +224,13 @@ func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user caller, opt
 
 	results := make([]rqliteResult, 0, len(statements))
 	if database.PrepareRebuild(statements) || options.Has("transaction") {
-		done, err := session.Transaction(r.Context(), statements)
-		if err == nil {
-			err = memory.keepCommitted(done.Rows)
-		}
+		done, err := runAll(r.Context(), session, statements, &memory)
 		if err != nil {
-			done = storage.SQLResult{}
 			results = append(results, rqliteResult{Error: err.Error()})
 		}
 
-		for i, out := range done.Outcomes {
-			results = append(results, rqliteOf(resultOf(out, &done.Rows[i])))
+		for _, one := range done {
+			results = append(results, rqliteOf(one))
 		}
 	} else {
 		done, errs := runEach(r.Context(), session, statements, &memory)

@@ -34,7 +34,8 @@ func (s *Server) rqliteBackup(w http.ResponseWriter, r *http.Request, user calle
 			Hint: "ask for a whole database other than mail, uncompressed, with fmt=sql or without"}
 	}
 
-	session, err := s.open(r, user, name, "")
+	user.AtOnce = true
+	session, err := newestOrLocal(func(c storage.Consistency) (storage.SQLSession, error) { return s.open(r, user, name, c) })
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package sql
 
 import (
 	"bytes"
-	"context"
 	"io"
 	"net/http"
 	"net/url"
@@ -18,7 +17,6 @@ import (
 // TestGorqlite has rqlite's client for Go find the leader, write, read, and take errors.
 func TestGorqlite(t *testing.T) {
 	f := newFixture(t)
-	f.store.SetSQLBarrier(func(context.Context) error { return nil })
 
 	address, err := url.Parse(f.URL)
 	if err != nil {
@@ -82,7 +80,6 @@ func TestGorqlite(t *testing.T) {
 // and its answer in each pair of files.
 func TestRqliteRequests(t *testing.T) {
 	f := newFixture(t)
-	f.store.SetSQLBarrier(func(context.Context) error { return nil })
 
 	data, err := os.ReadFile("testdata/rqlite.txtar")
 	if err != nil {

@@ -308,6 +308,16 @@ func (s *Server) open(r *http.Request, user caller, name string, consistency sto
 	return s.databases.OpenSQL(r.Context(), user.SQLUser, name, consistency)
 }
 
+// newestOrLocal opens a session that has all acknowledged writes, or else one on this node's copy. It is for
+// exports, which must work without a majority.
+func newestOrLocal(open func(storage.Consistency) (storage.SQLSession, error)) (storage.SQLSession, error) {
+	session, err := open(storage.ConsistencyLinearizable)
+	if errors.Is(err, storage.ErrUnconfirmed) {
+		return open(storage.ConsistencyLocal)
+	}
+	return session, err
+}
+
 // read decodes a JSON body, preserving the digits of numbers.
 func read(r *http.Request, into any) error {
 	body, err := readAll(r)

@@ -42,7 +42,7 @@ func runAll(
 
 	done, err := session.Transaction(ctx, statements)
 	if err != nil {
-		return nil, withWayOut(err)
+		return nil, err
 	}
 	if err := memory.keepCommitted(done.Rows); err != nil {
 		return nil, err
@@ -53,6 +53,11 @@ func runAll(
 		results[i] = resultOf(out, &done.Rows[i])
 	}
 	return results, nil
+}
+
+// hasQuery reports whether a statement reads this node's copy. Writes alone need not catch up first.
+func hasQuery(statements []storage.SQLStatement) bool {
+	return slices.ContainsFunc(statements, func(st storage.SQLStatement) bool { return readVerbs.Has(syntax.Verb(st.SQL)) })
 }
 
 // mayWrite guesses from a statement's words whether it writes. A wrong guess costs only time.

@@ -123,7 +123,7 @@ export function configure(task, setup) {
 
 export function newEnv(task, user = null) {
   const env = {
-    DB: new Database(task),
+    DB: new Database(task, true),
     MAIL: new Mail(task),
     FILES: new Files(task),
     ASSETS: new Assets(task),

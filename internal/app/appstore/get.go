@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"trivet/storage"
 )
 
 const (
@@ -102,7 +104,7 @@ func (r *chunkReader) load() error {
 		index := min(offset/o.PartSize, int64(len(o.Parts)-1))
 		part, offset = o.Parts[index], offset-index*o.PartSize
 	}
-	rows, err := r.db.query(r.ctx, "", sql(`SELECT data FROM _cf_chunk
+	rows, err := r.db.query(r.ctx, storage.ConsistencySession, sql(`SELECT data FROM _cf_chunk
 		WHERE version = $1 AND part = $2 AND number = $3 LIMIT 1`, o.Version, part, offset/chunkSize))
 	if len(rows) == 0 {
 		return cmp.Or(err, errChanged)

@@ -46,7 +46,7 @@ func (c *call) listOf(store string, options listOptions) (*listing, error) {
 	if options.StartAfter != "" {
 		l.from = max(l.from, successor(options.StartAfter))
 	}
-	for consistency := storage.ConsistencyLinearizable; ; consistency = "" {
+	for consistency := storage.ConsistencyLinearizable; ; consistency = storage.ConsistencySession {
 		rows, err := c.db.query(c.ctx, consistency,
 			sql(objectColumns+liveObjects+"AND name >= $3 AND name < $4 ORDER BY name LIMIT $5",
 				store, c.db.Now().Unix(), l.from, options.Prefix+lastRune, int64(pageRows)))

@@ -53,7 +53,6 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{Fixture: storagetest.NewFixture(t)}
-	f.SetSQLBarrier(func(context.Context) error { return nil })
 	submitter := submit.New(submit.Config{Hostname: "mail.example.org",
 		Store: f.Store, Scripts: f.Store.Scripts(), Preferences: f.Store, Clock: f.Clock.Now,
 		Logger: slog.New(slog.DiscardHandler)})

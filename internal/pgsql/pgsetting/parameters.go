@@ -33,7 +33,7 @@ var significant = map[string]parameter{
 	"timezone":              {"UTC", nil},             // the session checks and normalises it
 	"application_name":      {"", nil},
 	"role":                  {"none", nil}, // see Check
-	"trivet.consistency":    {"session", nil},
+	"trivet.consistency":    {"linearizable", nil},
 	"trivet.constraints":    {"", nil},
 	"trivet.dialect":        {"postgresql", nil},
 	Untranslated:            {"off", boolean},
