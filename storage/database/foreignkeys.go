@@ -110,7 +110,12 @@ func (w *workspace) execute(ctx context.Context, st *stmt, sink Sink, most int64
 		return w.dropTable(ctx, st, sink)
 	}
 
+	if err := w.watchUnvalidated(st.info); err != nil {
+		return Outcome{}, err
+	}
+
 	out, err := w.runGuarded(ctx, st, sink, most)
+	err = w.checkUnvalidated(err)
 	if err != nil && w.keys.mode >= keysOff && st.isFinalRename(err) {
 		return w.renameInPlace(ctx, st, sink)
 	}

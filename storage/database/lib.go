@@ -51,6 +51,7 @@ type conn struct {
 	locker
 	observer      *observer // of a serializable transaction's statement, or nil
 	guards        guardState
+	unvalidated   unvalidatedKeys
 	mailView      MailViews // nil: there are none
 	writer        *writer   // nil unless this is one of its connections
 	attempt       uint64    // identifies the running statement or job to the counters

@@ -33,7 +33,8 @@ type rowHook struct {
 // installHook sets the pre-update hook. Without one, SQLite can empty a table without visiting its
 // rows.
 func (c *conn) installHook() {
-	if c.recording || c.tally != nil || c.changed != nil || c.combining != nil || len(c.guards.tables) > 0 {
+	if c.recording || c.tally != nil || c.changed != nil || c.combining != nil || len(c.guards.tables) > 0 ||
+		c.unvalidated.watching {
 		lib.Xsqlite3_preupdate_hook(c.tls, c.db, cptr.OfFunc(noteRow), c.handle)
 	} else {
 		lib.Xsqlite3_preupdate_hook(c.tls, c.db, c.feed, c.feedArg)
@@ -52,6 +53,7 @@ func noteRow(tls *libc.TLS, handle, db uintptr, op int32, schema, table uintptr,
 	}
 
 	c.noteGuarded(op, newID)
+	c.noteUnvalidated(op, newID)
 	c.tallyRow(op, oldID, newID)
 	c.observeRow(op, oldID, newID)
 
