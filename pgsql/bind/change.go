@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/arbiter"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgrewrite"
 	"trivet/internal/pgsql/routine"
@@ -94,9 +95,13 @@ func (b *binder) change(n *syntax.Change) []column {
 		b.writeFilter(n, f)
 		c.returnsMore = f.returnsJoined || b.returnsSystemColumn(n)
 		columns := b.postgreSQLReturning(n, target, f)
+		partial := b.partialArbiters(n, target.table)
 		b.addTriggers(n, target.table)
 		b.testAllChecks(n, target)
 		b.checkCopies(n)
+		if partial != nil { // only one of its clauses runs for a row, so their calls are no copies
+			b.Replace(n, partial.Name(b.Text(n)))
+		}
 		return columns
 	}
 
@@ -137,8 +142,7 @@ func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
 	b.conflictTarget(n, target.named)
 	var predicate syntax.Node // that of a partial index
 	conditions := n.Conditions
-	if b.parsedAsPostgreSQL() && conditions != nil &&
-		(n.Set == nil || conditions[0].Extent().From < n.Set[0].Columns[0].From) {
+	if b.parsedAsPostgreSQL() && hasIndexPredicate(n) {
 		predicate = conditions[0]
 		conditions = conditions[1:]
 		b.predicate(predicate, "WHERE")
@@ -147,6 +151,24 @@ func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
 	b.conflictInPartition(n, target.named, predicate)
 	b.scope.relations = []*relation{target, excluded(n, target)}
 	return conditions
+}
+
+// hasIndexPredicate reports whether the first condition of a change belongs to the target of ON CONFLICT.
+func hasIndexPredicate(n *syntax.Change) bool {
+	return n.Upsert && n.Conditions != nil && (n.Set == nil || n.Conditions[0].Extent().From < n.Set[0].Columns[0].From)
+}
+
+// partialArbiters returns the partial indexes that ON CONFLICT may mean, and lets the change fail if it means none.
+func (b *binder) partialArbiters(n *syntax.Change, t *schema.Table) arbiter.Indexes {
+	if !hasIndexPredicate(n) {
+		return nil
+	}
+
+	found := arbiter.Infer(t, b.Text(n))
+	if found != nil {
+		b.Replace(n, found.Require(b.Text(n)))
+	}
+	return found
 }
 
 // readsAnywhere reports whether the statement so far may read the table that it changes.
