@@ -81,6 +81,8 @@ func (b *binder) postgreSQLColumn(n *syntax.Name) value {
 		v := b.word(n, certain)
 		if certain && (v.column || n.Name == "rowid") {
 			b.checkUnknown(n)
+		} else if v.column {
+			b.checkConstant(n)
 		}
 		return v
 	}

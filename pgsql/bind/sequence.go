@@ -34,6 +34,7 @@ func (b *binder) onSequences(n *syntax.Call) (v value, ok bool) {
 		b.check(n, pgsql.Errorf("42883", "wrong number of arguments to function %s()", name))
 	}
 
+	b.checkSequenceCasts(n.Args[0])
 	first := b.expr(uncast(n.Args[0]))
 	rest := []string{}
 	for i, arg := range b.exprs(n.Args[1:]) {

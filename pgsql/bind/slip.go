@@ -10,6 +10,7 @@ import (
 	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/routine"
 	"trivet/internal/pgsql/slip"
+	"trivet/internal/pgsql/sqltree"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -96,6 +97,27 @@ func (b *binder) checkWord(n *syntax.Name) {
 	} else if i < 0 && !n.Quoted && n.Name == "current_database" {
 		b.slip(n, "42703", fmt.Sprintf("column %q does not exist", n.Name), "write () after it to call the function")
 	}
+}
+
+// checkConstant notes a slip if a name that may be a column is in a default or a bound, which have no table.
+func (b *binder) checkConstant(n *syntax.Name) {
+	if all := b.scope.relations; b.defining && len(all) == 1 && all[0].table != nil && all[0].table.Name == "" {
+		b.slip(n, "0A000", fmt.Sprintf("cannot use the column %.70q in a default or a bound", n.Name),
+			"write a text in single quotes, and () after a function")
+	}
+}
+
+// checkSequenceCasts notes a slip if the name of a sequence is cast to a type that is neither regclass nor text.
+func (b *binder) checkSequenceCasts(n syntax.Node) {
+	c, ok := sqltree.Unparenthesized(n).(*syntax.Cast)
+	if !ok || uncast(c) == c {
+		return
+	}
+
+	if t := types.Named(c.Type.Name); !t.Is(types.RegClass) && !t.IsText() {
+		b.slip(c.Type, "42704", fmt.Sprintf("type %.70q cannot name a sequence", c.Type.Name), "write regclass")
+	}
+	b.checkSequenceCasts(c.X)
 }
 
 // checkEndOption notes a slip if the fifth argument of regexp_instr is a constant other than 0 and 1. In

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/slip"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -29,12 +30,14 @@ func readMaintenance(r *reader, verb string) statement {
 	case verb == "REINDEX" && r.Accept("INDEX"):
 		return readReindex(r)
 	case verb == "REINDEX" && !r.Accept("TABLE"): // SQLite's REINDEX NAME too
-		r.AcceptAny("SCHEMA", "DATABASE", "SYSTEM")
+		if !r.AcceptAny("SCHEMA", "DATABASE", "SYSTEM") && r.schema.IsPostgreSQL() {
+			r.refuseSlip(slip.Error("42601", "REINDEX needs the kind of its object", "write REINDEX TABLE, INDEX or DATABASE"))
+		}
 		r.Accept("CONCURRENTLY")
 		if !r.Done() {
 			r.name()
 		}
-	case !r.Done():
+	case !r.Done(), verb == "REINDEX" && r.schema.IsPostgreSQL():
 		r.Accept("CONCURRENTLY")
 		names = list(r, func() string { defer r.columns(); return r.name() })
 	}

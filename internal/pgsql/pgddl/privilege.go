@@ -25,9 +25,15 @@ const wholeDatabases = "privileges are for whole databases; use 'trivet database
 
 // readPrivileges reads the rest of GRANT, REVOKE or ALTER DEFAULT PRIVILEGES.
 func readPrivileges(r *reader) statement {
-	for r.Peek(-1).Is(".") || !r.AcceptAny("TO", "FROM") {
+	for r.Tokens[0].Is("ALTER") && !r.AcceptAny("GRANT", "REVOKE") {
 		r.skipTerm()
 	}
+
+	readGranted(r)
+	if !r.AcceptAny("TO", "FROM") {
+		r.Unexpected()
+	}
+
 	revokes := r.Peek(-1).Is("FROM")
 	roles := readGrantees(r)
 
@@ -37,6 +43,58 @@ func readPrivileges(r *reader) statement {
 		} else {
 			m.Notice("01007", "no privileges were granted: "+wholeDatabases)
 		}
+	}
+}
+
+// objectClasses may stand between ON and the names of the objects. Longer ones come first.
+var objectClasses = []string{"FOREIGN DATA WRAPPER", "FOREIGN SERVER", "LARGE OBJECT", "TABLE", "SEQUENCE", "DATABASE",
+	"DOMAIN", "FUNCTION", "PROCEDURE", "ROUTINE", "LANGUAGE", "PARAMETER", "SCHEMA", "TABLESPACE", "TYPE"}
+
+// readGranted reads the privileges and their objects, or else the roles, that GRANT or REVOKE is about.
+func readGranted(r *reader) {
+	if r.Peek(1).Is("OPTION") && r.Peek(2).Is("FOR") {
+		r.At += 3
+	}
+
+	list(r, func() []string {
+		if !r.Accept("ALL", "PRIVILEGES") && !r.Accept("ALTER", "SYSTEM") {
+			r.identifier()
+		}
+		return r.columns()
+	})
+	if !r.Accept("ON") {
+		return
+	}
+
+	switch {
+	case r.Accept("LARGE", "OBJECTS"):
+		return
+	case r.Accept("ALL"):
+		r.Keyword()
+		r.Expect("IN", "SCHEMA")
+	case !r.Peek(1).Is("."):
+		for _, class := range objectClasses {
+			if r.Accept(strings.Fields(class)...) {
+				break
+			}
+		}
+	}
+
+	for skipObject(r); r.Accept(","); {
+		skipObject(r)
+	}
+}
+
+// skipObject reads the name or the number of an object, with the types of its arguments.
+func skipObject(r *reader) {
+	if r.SeesAny("TO", "FROM") {
+		r.Unexpected()
+	}
+	for r.skipTerm(); r.Accept("."); {
+		r.identifier()
+	}
+	if r.Sees("(") {
+		r.skipTerm()
 	}
 }
 
@@ -53,6 +111,10 @@ func (m *migration) revoke(roles []string) {
 func readGrantees(r *reader) (roles []string) {
 	for more := true; more; more = r.Accept(",") {
 		r.Accept("GROUP")
+		if r.Peek(0).Kind == syntax.String {
+			r.Unexpected()
+		}
+
 		last := r.Next()
 		role := last.Value()
 		for last.Kind != syntax.Quoted && !r.Done() && !r.Sees(",") && r.Peek(0).Pos == last.End() { // an account's address has several tokens
