@@ -240,7 +240,9 @@ func bindTree(tree *syntax.Tree, env Env, given []types.Type, merging bool) (pla
 	case b.plan.System && b.plan.Explains:
 		return nil, pgsql.Unsupported("EXPLAIN of a statement that uses the system catalogues", "run it without EXPLAIN")
 	case b.plan.System && (!reads || b.plan.Tables != nil && !onlyReads(tree)):
-		return setval(tree, env), nil
+		if split := setval(tree, env); split != nil {
+			return split, nil
+		}
 	case b.plan.System && !b.sessionIsPostgreSQL():
 		env.Dialect = pgsql.PostgreSQL
 		return bindStatement(tree, env, given)

@@ -7,6 +7,7 @@ import (
 
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgrewrite"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
@@ -178,6 +179,9 @@ func (b *binder) postgreSQLReturning(n *syntax.Change, target *relation, f *filt
 	target.columns = slices.Clone(target.columns)
 	for i, c := range target.columns {
 		target.columns[i].sql = own.reference(c)
+		if n.Verb == "UPDATE" && target.table.Kind == "view" { // SQLite would return NEW as it was before the trigger
+			target.columns[i].sql = routine.Returned(i, own.reference(c))
+		}
 	}
 
 	if b.returnsXmax(n, target) {

@@ -17,7 +17,8 @@ func onlyReads(tree *syntax.Tree) bool {
 }
 
 // setval binds SELECT setval(sequence, max(id)) FROM table, the only change that may use both the
-// catalogue and the database, by splitting it in two.
+// catalogue and the database, by splitting it in two. It returns nil if the value itself needs the catalogue,
+// which then reads the table.
 func setval(tree *syntax.Tree, env Env) *Plan {
 	errMixed := pgsql.Unsupported("using the system catalogues or their functions in a change, "+
 		"or with FOR UPDATE,", "use a separate statement for each")
@@ -38,7 +39,9 @@ func setval(tree *syntax.Tree, env Env) *Plan {
 	w.Replace(call, tree.Text(syntax.Span{From: call.Args[1].Extent().From, To: call.To - 1}))
 
 	values := part(w.String())
-	if values.System {
+	if values.System && !tree.Locks && !pgrewrite.NeedsSteps(tree.Root) {
+		return nil
+	} else if values.System {
 		pgsql.Abort(errMixed)
 	}
 

@@ -204,6 +204,9 @@ func (c routineChange) checkTrigger(t *schema.Table, g *routine.Trigger) {
 			when.Sees("NEW") && slices.Contains(g.Events, "DELETE") {
 			fail("42P17", "the WHEN condition of this trigger cannot refer to %s", when.Peek(0).Text)
 		}
+		if column := t.Column(when.Peek(2).Folded()); when.Sees("NEW", ".") && g.Timing == routine.Before && column != nil && column.Generated != "" {
+			fail("42P17", "the WHEN condition of a BEFORE trigger cannot refer to the generated column NEW.%s", column.Name)
+		}
 	}
 	for _, name := range g.Mentioned() {
 		if t.Column(name) == nil {

@@ -7,7 +7,6 @@ import (
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
-	"trivet/pgsql/schema"
 	"trivet/pgsql/types"
 )
 
@@ -20,12 +19,12 @@ var triggerVariables = []struct{ name, typeName string }{
 
 // table is a table or view with its triggers.
 type table struct {
-	name       string
-	stored     string // the name in SQLite
-	schemaName string
-	view       bool
-	row        routine.Type
-	triggers   []*trigger
+	place
+	stored    string // the name in SQLite
+	generated []int  // the indexes of those columns
+	view      bool
+	row       routine.Type
+	triggers  []*trigger
 }
 
 // trigger has its own copy of its function, whose translations depend on the table.
@@ -34,6 +33,7 @@ type trigger struct {
 	program *program
 	when    *query
 	argv    any
+	router  *router // nil unless it needs the partition of its row
 }
 
 func (in *Interpreter) table(name string) *table {
@@ -45,8 +45,13 @@ func (in *Interpreter) table(name string) *table {
 	if found == nil {
 		fail("42P01", "relation %q does not exist", name)
 	}
-	t := &table{name: schema.Visible(found.Name), stored: found.Name, schemaName: s.Path.SchemaOf(found.Name),
-		view: found.Kind == "view", row: routine.RowOf(s, found)}
+	t := &table{place: placeOf(s, found), stored: found.Name, view: found.Kind == "view", row: routine.RowOf(s, found)}
+	for i, c := range found.Columns {
+		if c.Generated != "" {
+			t.generated = append(t.generated, i)
+		}
+	}
+
 	for _, g := range routine.Triggers(found) {
 		r := g.Routine(s)
 		if r == nil {
@@ -55,6 +60,9 @@ func (in *Interpreter) table(name string) *table {
 		compiled := &trigger{Trigger: g, program: compile(s, r)}
 		if g.When != "" {
 			compiled.when = &query{text: "SELECT " + routine.FromHome(s, g.When), scope: compiled.program.entry, ofTrigger: true}
+		}
+		if g.Row && found.Partitioning != nil && asksForPlace(r) {
+			compiled.router = newRouter(s, found, compiled.program)
 		}
 		if g.Args != nil {
 			compiled.argv = types.ArrayOf(g.Args)
@@ -119,10 +127,11 @@ func (in *Interpreter) runTrigger(g *trigger, e *event) (row []any, ran bool) {
 	f := in.enter(g.program)
 	defer f.leave()
 	f.trigger = &e.row
+	at := f.placeOfEvent(g, e)
 	for i, row := range [][]any{e.new, e.old} {
 		f.variables[f.implicit[i].slot] = variable{Type: e.row, row: slices.Clone(row)}
 	}
-	for i, v := range []any{g.Name, g.Timing, g.Level(), e.verb, e.name, e.name, e.schemaName,
+	for i, v := range []any{g.Name, g.Timing, g.Level(), e.verb, at.name, at.name, at.schemaName,
 		int64(len(g.Args)), g.argv} {
 		f.initialize(f.implicit[2+i], v)
 	}
@@ -252,6 +261,12 @@ func (s *Firing) begin(t *table, verb string, assigned []string) {
 
 // before runs the triggers before or instead of the change of a row.
 func (s *Firing) before(e *event) (passed bool) {
+	for _, i := range e.generated {
+		if e.new != nil { // they are computed after the triggers, so an UPDATE still has the old values
+			e.new[i] = nil
+		}
+	}
+
 	if !e.view {
 		passed = s.in.fire(e, routine.Before)
 	} else if passed = s.in.fire(e, routine.InsteadOf); passed {

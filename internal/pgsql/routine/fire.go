@@ -71,6 +71,10 @@ func newValue(t *schema.Table, c *schema.Column, after ...string) string {
 	return call(New, append([]string{strconv.Itoa(slices.Index(t.Columns, c))}, after...)...)
 }
 
+// Returned returns the SQL for a column of the row that the triggers last returned. A subquery needs the column's
+// ordinary reference too, or SQLite would compute it only once.
+func Returned(column int, reference string) string { return call(New, strconv.Itoa(column), reference) }
+
 // Install returns the SQLite statements that give a table exactly these triggers. They must run
 // again when the table's name or columns change.
 func Install(t *schema.Table, triggers []*Trigger) (statements []string) {
