@@ -86,6 +86,23 @@ func TestNamesOfStatementsAndCursorsAreFolded(t *testing.T) {
 	})
 }
 
+func TestCataloguesDoNotDenyATemporaryTable(t *testing.T) {
+	t.Parallel()
+	c := newFixtureIn(t, "postgresql").open("").PgConn()
+	must(c.Exec(t.Context(), "CREATE TEMP TABLE t (n int)").ReadAll())
+
+	for sql, isRefused := range map[string]bool{
+		"SELECT to_regclass('t')": true, "SELECT to_regclass('pg_temp.t')": true,
+		"SELECT 1 FROM information_schema.tables WHERE table_name = 't'":          true,
+		"SELECT 1 FROM pg_tables WHERE tablename = 't' AND schemaname = 'public'": false,
+		"SELECT to_regclass('public.t'), to_regclass('other')":                    false,
+	} {
+		if err := c.Exec(t.Context(), sql).Close(); (err != nil) != isRefused || isRefused && !strings.Contains(err.Error(), "0A000") {
+			t.Errorf("%s: got %v, want a refusal: %t", sql, err, isRefused)
+		}
+	}
+}
+
 func TestCataloguesWarnOfWhatTheyLack(t *testing.T) {
 	t.Parallel()
 	var got string
@@ -96,7 +113,7 @@ func TestCataloguesWarnOfWhatTheyLack(t *testing.T) {
 
 	for _, step := range []struct{ sql, want string }{
 		{"SELECT * FROM pg_operator", "does not fill pg_operator"},
-		{"CREATE TEMP TABLE t (n int); SELECT to_regclass('t')", "temporary tables"},
+		{"CREATE TEMP TABLE t (n int); SELECT * FROM pg_tables", "temporary tables"},
 		{"DROP TABLE t; SELECT * FROM pg_class", ""},
 	} {
 		got = ""

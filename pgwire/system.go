@@ -3,6 +3,7 @@ package pgwire
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"trivet/internal/pgsql/mailview"
@@ -57,7 +58,9 @@ func (e *executor) queryCatalog(t *translation, args []storage.SQLValue,
 		return errStale
 	}
 	if row != nil {
-		e.warnIfIncomplete(t)
+		if err := e.checkComplete(t, args); err != nil {
+			return err
+		}
 	}
 	if t.Arguments != "" && row != nil {
 		var last lastRow
@@ -275,17 +278,46 @@ func (e *executor) settings() (rows []catalog.Row, err error) {
 // listsRelations has the catalogues and functions through which programs look for a table.
 var listsRelations = syntax.NewKeywords("pg_class pg_attribute pg_tables pg_indexes tables columns to_regclass")
 
-// warnIfIncomplete warns if a query of the catalogue may miss something that exists.
-func (e *executor) warnIfIncomplete(t *translation) {
+// namesSchema has the words by which a query limits its search to some schemas.
+var namesSchema = syntax.NewKeywords("nspname relnamespace schemaname table_schema")
+
+// checkComplete warns if a query of the catalogue may miss something that exists. It refuses one that looks for a
+// temporary table by its name, which would be told that there is none.
+func (e *executor) checkComplete(t *translation, args []storage.SQLValue) error {
 	if warning := e.catalog.Incomplete(&t.Plan); warning != "" {
 		e.session.notice("01000", warning)
 	}
 
-	if e.temporary.prefix == "" || !slices.ContainsFunc(t.tree.Tokens, func(t syntax.Token) bool { return listsRelations.Has(t.Value()) }) {
-		return
+	mentions := func(words syntax.Keywords) bool {
+		return slices.ContainsFunc(t.tree.Tokens, func(t syntax.Token) bool { return words.Has(t.Value()) })
 	}
-	tables, _ := t.schema.Objects("instr(name, ?) = 1 LIMIT 1", e.temporary.prefix) // the query reports an error itself
-	if len(tables) > 0 {
-		e.session.notice("01000", "the catalogues do not list this session's temporary tables")
+	if e.temporary.prefix == "" || !mentions(listsRelations) {
+		return nil
 	}
+
+	const unlisted = "the catalogues do not list this session's temporary tables"
+	tables, err := t.schema.Objects("instr(name, ?) = 1 AND type = 'table'", e.temporary.prefix)
+	if err != nil || len(tables) == 0 {
+		return err
+	}
+
+	for _, table := range tables {
+		if name := schema.Visible(table.Name); asksFor(t.tree, args, name) && !mentions(namesSchema) {
+			return &pgsql.Error{State: "0A000", Message: unlisted + ", such as " + syntax.QuoteName(name),
+				Hint: "use CREATE TEMP TABLE IF NOT EXISTS or DROP TABLE IF EXISTS, or name the schema of another table"}
+		}
+	}
+
+	e.session.notice("01000", unlisted)
+	return nil
+}
+
+// asksFor reports whether a literal or an argument of a query is the name of a temporary table.
+func asksFor(tree *syntax.Tree, args []storage.SQLValue, table string) bool {
+	isName := func(v storage.SQLValue) bool {
+		text, _ := v.(string)
+		return strings.Trim(strings.TrimPrefix(text, "pg_temp."), `"`) == table
+	}
+	return slices.ContainsFunc(args, isName) ||
+		slices.ContainsFunc(tree.Tokens, func(t syntax.Token) bool { return t.Kind == syntax.String && isName(t.Value()) })
 }

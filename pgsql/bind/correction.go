@@ -32,13 +32,19 @@ func (b *binder) wantsExactWords(name string, m pgfunc.Match) bool {
 }
 
 // useExactWords adds [pgfunc.ExactWords] to a pattern that may need it, unless a search would then miss an index.
-func (b *binder) useExactWords(subject, pattern value) {
-	if text, isConstant := pattern.constant.(string); isConstant && !pgfunc.HasBoundary(text) {
+// For a call that finds several matches, it also adds [pgfunc.EmptyMatches] if that may be needed.
+func (b *binder) useExactWords(subject, pattern value, findsSeveral bool) {
+	prefix := pgfunc.ExactWords
+	switch text, isConstant := pattern.constant.(string); {
+	case isConstant && pgfunc.HasBoundary(text):
+	case findsSeveral && (!isConstant || pgfunc.MatchesEmpty(text)):
+		prefix += pgfunc.EmptyMatches
+	case isConstant:
 		return
 	}
 
 	if !slices.ContainsFunc(b.plan.Tables, func(t *schema.Table) bool { return b.indexesMatch(t, subject, pattern) }) {
-		b.Wrap("("+literal(pgfunc.ExactWords)+" || (", pattern.node, "))")
+		b.Wrap("("+literal(prefix)+" || (", pattern.node, "))")
 	}
 }
 

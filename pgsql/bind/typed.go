@@ -511,8 +511,11 @@ func (b exactTyping) subscript(n *syntax.Subscript) value {
 	x, index := b.expr(n.X), b.expr(n.Index)
 	if x.Is(types.JSONB) {
 		function := "jsonb_extract_path"
-		if index.IsInteger() {
+		if index.IsInteger() && b.keepsEarlierResults() {
 			function = "->"
+		} else if index.IsInteger() { // in an object, a number is a key
+			b.Wrap("CAST(", n.Index, " AS TEXT)")
+			index = value{Type: text.Exact(), node: n.Index}
 		}
 		return value{Type: b.overloaded(n, function, x, index).Type, name: x.name}
 	}

@@ -105,7 +105,7 @@ func (b *binder) overload(n syntax.Node, name string, args []value) pgfunc.Match
 		b.matchIgnoringCase(name, args)
 	}
 	if b.wantsExactWords(name, m) {
-		b.useExactWords(args[0], args[1])
+		b.useExactWords(args[0], args[1], pgfunc.FindsSeveral(name, len(args)))
 	}
 	return m
 }

@@ -142,6 +142,7 @@ func (a Args) pattern(flags int, text string) *Pattern {
 	bound(len(source), maxFormat)
 	return cached(options+"\x00"+source, text, func() translated {
 		source, exact := strings.CutPrefix(source, ExactWords)
+		source, empty := strings.CutPrefix(source, EmptyMatches)
 		mode := "(?s)"
 		for _, flag := range options {
 			i := strings.IndexRune("icnmpwsgqt", flag)
@@ -154,7 +155,7 @@ func (a Args) pattern(flags int, text string) *Pattern {
 			return translated{source: mode + regexp.QuoteMeta(source), longest: true}
 		}
 
-		t := translated{longest: !lazy.MatchString(source), exactWords: exact && HasBoundary(source)}
+		t := translated{longest: !lazy.MatchString(source), exactWords: exact && HasBoundary(source), emptyMatches: exact && empty}
 		translate := translatePart
 		if t.exactWords {
 			translate = translateExactly
@@ -166,8 +167,8 @@ func (a Args) pattern(flags int, text string) *Pattern {
 
 // translated is a pattern in Go's syntax.
 type translated struct {
-	source              string
-	longest, exactWords bool
+	source                            string
+	longest, exactWords, emptyMatches bool
 }
 
 func translatePart(part string) string {
@@ -239,12 +240,12 @@ func (t translated) compile() *Pattern {
 
 	// Each step may copy the positions of all groups.
 	p := &Pattern{Regexp: pgsql.Must(regexp.Compile(t.source)), Cost: size * (1 + tree.MaxCap()/16)}
-	p.machine = &machine{program, p.NumSubexp() + 1, t.longest, t.exactWords}
+	p.machine = &machine{program, p.NumSubexp() + 1, t.longest, t.exactWords || t.emptyMatches && p.MatchString("")}
 	if t.longest {
 		p.Longest()
 	}
 	p.inUnicode15 = sync.OnceValue(func() *Pattern {
-		return translated{unicode15.Pattern(t.source), t.longest, t.exactWords}.compile()
+		return translated{unicode15.Pattern(t.source), t.longest, t.exactWords, t.emptyMatches}.compile()
 	})
 	return p
 }

@@ -8,6 +8,7 @@ import (
 
 	"trivet/internal/base/lazyregexp"
 	"trivet/internal/base/unicode15"
+	"trivet/pgsql"
 )
 
 // Package regexp knows only ASCII words, cannot tell their beginnings from their ends, and does not count its
@@ -16,6 +17,10 @@ import (
 // ExactWords is a prefix that gives a pattern PostgreSQL's word boundaries. Without it they are those of
 // package regexp, whose results indexes have stored. To earlier releases it is an empty group.
 const ExactWords = "(?:(?:))"
+
+// EmptyMatches may follow [ExactWords]. With it, an empty match may follow another match, as in PostgreSQL: a* is
+// found twice in "a". To earlier releases it is an empty group too.
+const EmptyMatches = "(?:(?:)(?:))"
 
 // These noncharacters follow a word boundary in a program, and say which kind it must be.
 const (
@@ -35,6 +40,20 @@ func TakesPattern(function string) bool {
 
 // HasBoundary reports whether a pattern may test for a word boundary.
 func HasBoundary(pattern string) bool { return boundary.MatchString(pattern) }
+
+// MatchesEmpty reports whether a pattern is valid, and matches the empty text.
+func MatchesEmpty(pattern string) bool {
+	defer pgsql.Recover(new(error))
+	return Args{"", pattern, ""}.pattern(2, "").MatchString("")
+}
+
+// FindsSeveral reports whether a call of a function with so many arguments may go on after a match of its pattern.
+func FindsSeveral(function string, arguments int) bool {
+	least, ok := leastToFindSeveral[function]
+	return ok && arguments >= least
+}
+
+var leastToFindSeveral = map[string]int{"regexp_count": 2, "regexp_matches": 3, "regexp_replace": 4, "regexp_substr": 4, "regexp_instr": 4}
 
 func translateExactly(part string) string {
 	if kind, ok := boundaries[part]; ok {
