@@ -132,6 +132,7 @@ func (d definitions) compileSQLite(ctx context.Context) {
 		return d.session.Inspect(ctx, storage.SQLStatement{SQL: sql, Args: args})
 	}))
 	d.nameHiddenParents(s)
+	d.nameDateArithmetic(s)
 
 	for _, o := range pgsql.Must(s.Objects("type = 'view'")) {
 		d.compile(ctx, "view "+o.Name, "SELECT * FROM "+syntax.QuoteName(o.Name))

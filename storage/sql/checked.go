@@ -2,6 +2,7 @@ package sql
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -63,7 +64,7 @@ func (s checkedSession) checked(sql string) (_, rest string, _ error) {
 		return sql, rest, nil
 	}
 
-	tree, err := first.Parse("public")
+	tree, err := parseSQLite(first)
 	if err != nil { // SQLite reports the error
 		return sql, rest, nil
 	}
@@ -73,6 +74,29 @@ func (s checkedSession) checked(sql string) (_, rest string, _ error) {
 		return sql, rest, database.Translated(err)
 	}
 	return rewritten + rest, rest, nil
+}
+
+// parseSQLite parses a statement that may have parameters such as :name. The parser knows only numbered ones, so it
+// gets ?0001 in their place.
+func parseSQLite(s syntax.Statement) (*syntax.Tree, error) {
+	numbered := []byte(s.Text)
+	for _, t := range s.Tokens() {
+		if t.Kind == syntax.Parameter && len(t.Text) > 1 {
+			copy(numbered[t.Pos:], fmt.Sprintf("?%0*d", len(t.Text)-1, 1))
+		}
+	}
+
+	masked := syntax.Read(pgsql.SQLite, string(numbered))
+	tree, err := masked.Parse("public")
+	if err != nil {
+		return nil, err
+	}
+
+	tree.Source = s.Text
+	for i, t := range tree.Tokens {
+		tree.Tokens[i].Text = s.Text[t.Pos:t.End()]
+	}
+	return tree, nil
 }
 
 func (s checkedSession) concernsAny(statements []SQLStatement) bool {

@@ -61,6 +61,7 @@ func forOlderNodes(q TeamQuery) TeamQuery {
 	}
 
 	view.Set(mailview.DialectKey, dialect.PostgreSQL)
+	view.Set(mailview.DefaultKey, "1")
 	q.SQL, q.View = sql.String()+q.SQL[done:], view.Encode()
 	return q
 }

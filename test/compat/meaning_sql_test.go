@@ -223,7 +223,7 @@ func (s *session) observeMail(view, columns string) {
 
 // queryMail returns the result of a query on the database mail, as CSV.
 func (s *session) queryMail(query string) string {
-	out, err := s.Exec(s.T.Context(), "sql", "--data", s.Data, "-d", "mail", "--csv", "-c", query).CombinedOutput()
+	out, err := s.Exec(s.T.Context(), "sql", "--data", s.Data, "-d", "mail", "--dialect", "sqlite", "--csv", "-c", query).CombinedOutput()
 	if err != nil {
 		s.T.Fatalf("%s: %v: %s", query, err, out)
 	}

@@ -116,10 +116,10 @@ func TestUpgradeCheckRunsStoredQueries(t *testing.T) {
 
 	// Each of these queries fails unless it is read so that its condition holds.
 	conditions := map[string]string{
-		"mail?":                               "(SELECT count(*) FROM message) = 2 AND current_date - 30 < 9999",
+		"mail?":                               "(SELECT count(*) FROM message) = 2 AND 'A' LIKE 'a' AND 'a' ~ 'a'",
 		"mail?_dialect=postgresql":            "'A' NOT LIKE 'a' AND (SELECT count(*) FROM message) = 2",
 		"mail?_dialect=auto":                  "'A' ILIKE 'a' AND 'a' GLOB 'a'",
-		"auto?n=5&s=it's":                     "current_date - 30 < 9999 AND :n = 5 AND :s = 'it''s'",
+		"auto?n=5&s=it's":                     "1 / 0 IS NULL AND :n = 5 AND :s = 'it''s'",
 		"auto?_dialect=auto&_zone=Asia/Tokyo": "extract(hour FROM timestamptz '2026-01-01 00:00Z') = 9",
 		"postgresql?day=2026-01-31":           ":day > date '2026-01-01' AND (SELECT count(*) FROM mail.message) = 2",
 	}

@@ -88,7 +88,7 @@ func (r *mailReader) imapSearch(keys string) (found []string) {
 
 func (r *mailReader) sql(query string) [][]any {
 	r.t.Helper()
-	answer, err := r.node.Post(harness.SQLRequest{Database: "mail", Statements: []harness.SQLStatement{{SQL: query}}})
+	answer, err := r.node.Post(harness.SQLRequest{Database: "mail", Dialect: "sqlite", Statements: []harness.SQLStatement{{SQL: query}}})
 	if err != nil || answer.Error != nil {
 		r.t.Fatalf("%s: %v %+v", query, err, answer.Error)
 	}

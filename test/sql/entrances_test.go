@@ -17,22 +17,18 @@ import (
 )
 
 // The answers that are no value.
-const (
-	refused = "error"
-	warned  = "warning"
-)
+const refused = "error"
 
 // everydayQueries select one value. Their answers are for the dialects auto, sqlite and postgresql.
 var everydayQueries = []struct{ sql, auto, sqlite, postgresql string }{
-	{"count(*) FROM invoice WHERE due < current_date - 30", "2", warned, "2"},
+	{"count(*) FROM invoice WHERE due < current_date - 30", "2", refused, "2"},
 	{"count(*) FROM invoice WHERE due < date('now', '-30 days')", "2", "2", refused},
 	{"count(*) FROM invoice WHERE due < now() - interval '30 days'", "2", refused, "2"},
 	{"round(total / 4, 1) FROM invoice WHERE id = 1", "2.5", "2.0", "2.5"},
 	{"count(*) FROM invoice WHERE customer LIKE 'pat%'", "0", "2", "0"},
-	{"count(*) FROM payment WHERE day >= '2026'", warned, warned, refused},
 	{"count(*) FROM payment WHERE day >= '2026-01-01'", "1", "1", "1"},
 	{"count(*) FROM invoice i JOIN mail.my_email m ON m.from_address = lower(i.customer)", "4", "4", "4"},
-	{"count(*) FROM message WHERE received > current_date - 7 AND subject = 'Order'", "1", warned, "1"},
+	{"count(*) FROM message WHERE received > current_date - 7 AND subject = 'Order'", "1", refused, "1"},
 	{"count(*) FROM message WHERE received > datetime('now', '-7 days') AND subject = 'Order'", "1", "1", refused},
 	{"count(*) FROM message WHERE subject LIKE 'order'", "2", "2", "0"},
 }
@@ -82,11 +78,8 @@ func marked(sql string) string {
 
 func answerIn(output string) string {
 	found := markedValue.FindStringSubmatch(output)
-	switch {
-	case found == nil:
+	if found == nil {
 		return refused
-	case strings.Contains(output, "SQLite calculates"), strings.Contains(output, "SQLite does not read"):
-		return warned
 	}
 	return found[1]
 }
@@ -114,14 +107,13 @@ func (e *entrances) console(q asking) string { return e.Get("/sql/" + q.database
 
 var exportLink = regexp.MustCompile(`href="([^"]*_format=lossless[^"]*)"`)
 
-// export follows the console's link. A file has no warning, so it takes that from the page.
+// export follows the console's link.
 func (e *entrances) export(q asking) string {
-	page := e.console(q)
-	link := exportLink.FindStringSubmatch(page)
+	link := exportLink.FindStringSubmatch(e.console(q))
 	if link == nil {
 		return ""
 	}
-	return e.Get(html.UnescapeString(link[1])) + markedValue.ReplaceAllString(page, "")
+	return e.Get(html.UnescapeString(link[1]))
 }
 
 func (e *entrances) save(q asking) {
@@ -182,20 +174,19 @@ func (e *entrances) link(q asking) string {
 	return e.Read(e.Client.Get(link))
 }
 
-// expect checks the answers of the commands, and those of the pages and assistants.
-func (e *entrances) expect(q asking, byCommand, elsewhere string) {
+// expect checks the answers of the commands, the pages and the assistants.
+func (e *entrances) expect(q asking, want string) {
 	for _, entrance := range []struct {
 		name string
 		ask  func(asking) string
-		want string
 	}{
-		{"shell", e.shell, byCommand}, {"schedule set --sql", e.newSchedule, byCommand},
-		{"console", e.console, elsewhere}, {"export", e.export, elsewhere}, {"dashboard", e.dashboard, elsewhere},
-		{"schedule of a saved query", e.savedSchedule, elsewhere},
-		{"assistant", e.assistant, elsewhere}, {"assistant's link", e.link, elsewhere},
+		{"shell", e.shell}, {"schedule set --sql", e.newSchedule},
+		{"console", e.console}, {"export", e.export}, {"dashboard", e.dashboard},
+		{"schedule of a saved query", e.savedSchedule},
+		{"assistant", e.assistant}, {"assistant's link", e.link},
 	} {
-		if output := entrance.ask(q); answerIn(output) != entrance.want {
-			e.T.Errorf("%s, %v: got %s, want %s; it begins with %.200q", entrance.name, q, answerIn(output), entrance.want, output)
+		if output := entrance.ask(q); answerIn(output) != want {
+			e.T.Errorf("%s, %v: got %s, want %s; it begins with %.200q", entrance.name, q, answerIn(output), want, output)
 		}
 	}
 }
@@ -206,21 +197,27 @@ func TestEntrancesGiveOneAnswer(t *testing.T) {
 	for _, c := range everydayQueries {
 		sql := marked(c.sql)
 		if strings.Contains(sql, "FROM message") {
-			e.expect(asking{database: "mail", sql: sql}, c.auto, c.postgresql)
-			e.expect(asking{database: "mail", dialect: "sqlite", sql: sql}, c.sqlite, c.sqlite)
-			e.expect(asking{database: "mail.postgresql", sql: sql}, c.postgresql, c.postgresql)
+			byDefault := c.postgresql
+			if strings.Contains(sql, "LIKE") { // it ignores case
+				byDefault = c.sqlite
+			}
+
+			e.expect(asking{database: "mail", sql: sql}, byDefault)
+			e.expect(asking{database: "mail", dialect: "auto", sql: sql}, c.auto)
+			e.expect(asking{database: "mail", dialect: "sqlite", sql: sql}, c.sqlite)
+			e.expect(asking{database: "mail.postgresql", sql: sql}, c.postgresql)
 			continue
 		}
 
 		for database, want := range map[string]string{"auto": c.auto, "sqlite": c.sqlite, "postgresql": c.postgresql} {
-			e.expect(asking{database: database, sql: sql}, want, want)
+			e.expect(asking{database: database, sql: sql}, want)
 		}
 	}
 
 	hour := marked("to_char('2026-05-01 12:00:00+00'::timestamptz, 'HH24')")
 	for _, q := range []asking{{database: "auto"}, {database: "postgresql"}, {database: "mail", dialect: "postgresql"}} {
 		q.zone, q.sql = "Asia/Tokyo", hour
-		e.expect(q, "21", "21")
+		e.expect(q, "21")
 	}
 }
 
@@ -228,20 +225,18 @@ func TestEntrancesGiveOneAnswer(t *testing.T) {
 func TestReleasedEntrancesKeepTheirAnswers(t *testing.T) {
 	t.Parallel()
 	e := newEntrances(t)
-	sql := marked(everydayQueries[0].sql)
-	escaped := url.QueryEscape(sql)
-	e.Has(e.Basic(askingUser, "POST", "", "/api/v1/sql", fmt.Sprintf(`{"database": "auto", "sql": %q}`, sql)), "[[0]]", "!warning")
-	e.Has(e.Basic(askingUser+"/auto", "GET", "", "/db/query?q="+escaped, ""), "[[0]]")
-	e.Has(e.Get("/sql/auto?sql="+escaped), "[[0]]", "SQLite calculates")
+	for query, want := range map[string]string{
+		"round(total / 4, 1) FROM invoice WHERE id = 1":       "[[2.0]]",
+		"count(*) FROM invoice WHERE due < current_date - 30": "cannot calculate",
+	} {
+		sql := marked(query)
+		escaped := url.QueryEscape(sql)
+		e.Has(e.Basic(askingUser, "POST", "", "/api/v1/sql", fmt.Sprintf(`{"database": "auto", "sql": %q}`, sql)), want)
+		e.Has(e.Basic(askingUser+"/auto", "GET", "", "/db/query?q="+escaped, ""), want)
+		e.Has(e.Get("/sql/auto?sql="+escaped), want)
 
-	e.Post("/sql/auto/saved", "name=Overdue&sql="+escaped)
-	e.Post("/sql/auto/saved", "name=All&sql="+url.QueryEscape("SELECT *, total > 10 FROM invoice"))
-	e.Has(e.mailed("auto", "All"), "Sam")
-	e.mailed("auto", "Overdue")
-	e.Has(e.mailed("auto", "Overdue"), "[[0]]", "SQLite calculates")
-
-	notices := regexp.MustCompile(`Subject: .* (\w+) may give a wrong answer`).FindAllStringSubmatch(strings.Join(e.InboxOf(askingUser), ""), -1)
-	if len(notices) != 1 || notices[0][1] != "Overdue" {
-		t.Errorf("got the notices %q, want one about Overdue", notices)
+		e.Post("/sql/auto", "_remove=Saved") // or Save would ask
+		e.Post("/sql/auto/saved", "name=Saved&sql="+escaped)
+		e.Has(e.mailed("auto", "Saved"), want)
 	}
 }

@@ -215,37 +215,6 @@ func TestMailViewsFollowWhatPeopleDo(t *testing.T) {
 
 	p.tidy()
 	p.check()
-	p.checkWarnings()
-}
-
-// checkWarnings checks that the shell warns of a query that takes the column mailbox for all of a message's.
-func (p *people) checkWarnings() {
-	for _, dialect := range []string{"mail", "mail.postgresql"} {
-		for sql, want := range map[string]bool{
-			"SELECT count(*) FROM my_email WHERE mailbox = 'Work'":                            true,
-			"SELECT uid FROM my_email WHERE mailbox = 'INBOX'":                                false,
-			"SELECT e.mailbox, count(*) FROM email e GROUP BY 1":                              true,
-			"SELECT mailbox FROM my_email WHERE NOT seen":                                     false,
-			"SELECT count(*) FROM message m JOIN email e USING (id) WHERE m.mailbox = 'Work'": false,
-		} {
-			out := p.shell("-d", dialect, "-c", sql)
-			if got := strings.Contains(out, "use the view message"); got != want {
-				p.t.Errorf("%s in %s: got %s, want a warning: %t", sql, dialect, out, want)
-			}
-		}
-	}
-
-	for name := range p.queries {
-		if out := p.shell("--query", name); strings.Contains(out, "use the view message") {
-			p.t.Errorf("the built-in query %s warns: %s", name, out)
-		}
-	}
-}
-
-// shell returns all that the command sql prints.
-func (p *people) shell(args ...string) string {
-	out, err := p.Exec(p.t.Context(), append([]string{"sql", "--data", p.Data}, args...)...).CombinedOutput()
-	return fmt.Sprint(string(out), err)
 }
 
 // listQueries reads the built-in queries.

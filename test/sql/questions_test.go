@@ -157,10 +157,11 @@ func (n mailOffice) sharedWith(who string) letters {
 	return n.mail["bob"].where(func(l *letter) bool { return who == "ann" && l.in("Work") })
 }
 
-// ask runs a query over HTTP.
+// ask runs a query over HTTP. The database may have a dialect, as in "mail in sqlite".
 func (n mailOffice) ask(who, database, sql string, args map[string]string) (rows []map[string]any) {
 	n.t.Helper()
-	request, err := json.Marshal(map[string]any{"database": database, "sql": sql, "args": args})
+	database, dialect, _ := strings.Cut(database, " in ")
+	request, err := json.Marshal(map[string]any{"database": database, "dialect": dialect, "sql": sql, "args": args})
 	n.Must(err)
 	_, body, _ := strings.Cut(n.Has(n.Basic(who+"@"+domain, "POST", "", "/api/v1/sql", string(request)), "200 OK"), "\n")
 
@@ -185,8 +186,8 @@ func (n mailOffice) ask(who, database, sql string, args map[string]string) (rows
 func (n mailOffice) checkBuiltIn(who string, truths map[string]truth) []string {
 	for name, want := range truths {
 		q := n.queries[name]
-		want.check(n.t, who+": "+name, n.ask(who, "mail", q.SQL, q.arguments()))
-		want.check(n.t, who+": "+name+" in postgresql", n.ask(who, "mail.postgresql", q.PostgreSQL, q.arguments()))
+		want.check(n.t, who+": "+name, n.ask(who, "mail in sqlite", q.SQL, q.arguments()))
+		want.check(n.t, who+": "+name+" in postgresql", n.ask(who, "mail", q.PostgreSQL, q.arguments()))
 	}
 	return slices.Collect(maps.Keys(truths))
 }
@@ -363,7 +364,7 @@ func (n mailOffice) checkGuides() {
 		check("shop", strings.Replace(queries[0], "ann@demo.example", who+"@"+domain, 1),
 			truth{"subject", own.where(func(l *letter) bool { return l.from == "pat@far.test" }).each(subjectOf)})
 		check("mail", queries[1], truth{"subject", invoices.each(subjectOf)})
-		check("mail.postgresql", queries[2], truth{"month count",
+		check("mail", queries[2], truth{"month count",
 			invoices.came(365).countBy(func(l *letter) string { return l.received.Format("2006-01") + "-01T00:00:00+00:00" })})
 		check("mail", queries[3], truth{"subject", slices.Concat(own, others).where(hasFile).each(subjectOf)})
 	}

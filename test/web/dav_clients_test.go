@@ -77,7 +77,7 @@ password = %[5]q
 		!strings.Contains(got, "support@") {
 		t.Errorf("the directory has not followed the aliases:\n%s", got)
 	}
-	harness.DAVHas(t, n.Command("", "sql", "-d", "mail", "-c",
+	harness.DAVHas(t, n.Command("", "sql", "-d", "mail", "--dialect", "auto", "-c",
 		`SELECT (SELECT group_concat(name) FROM contact) || ' ' ||
 		group_concat(summary || ' ' || starts) FROM calendar_event`),
 		`"Eve Lunch 2030-07-01 10:30:00"`)

@@ -66,7 +66,7 @@ func (f firm) plan(name, path, title string, hour int, guests ...string) string 
 func (f firm) accept(name, account, title string) {
 	f.Arrives(staff(account), title)
 	ref := f.Plain("sql", "-d", "mail", "-c", fmt.Sprintf(
-		"SELECT 'ref=' || mailbox_id || '.' || max(uid) FROM message WHERE account = '%s' AND mailbox = 'INBOX'", staff(account)))
+		"SELECT 'ref=' || mailbox_id || '.' || max(uid) FROM message WHERE account = '%s' AND mailbox = 'INBOX' GROUP BY mailbox_id", staff(account)))
 	f.Has(f.Visitor(staff(name)).Post("/mail/invitation", "do=accepted&back=/mail&sel="+string(regexp.MustCompile(`\d+\.\d+`).Find(ref))), "200 OK")
 }
 

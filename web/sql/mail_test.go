@@ -41,7 +41,7 @@ func addMail(t *testing.T, store *storage.Store) storage.Account {
 // entrance is a database, and the dialect that a request names.
 type entrance struct{ database, dialect string }
 
-// mailEntrances reach the mail views in every dialect. Each of the databases has the table customer.
+// mailEntrances reach the mail views in every dialect. The databases other than mail have the table customer.
 var mailEntrances = []entrance{{"mail", ""}, {"mail", "postgresql"}, {"mail", "sqlite"},
 	{"postgresql", ""}, {"auto", ""}, {"sqlite", ""}}
 
@@ -197,6 +197,12 @@ func TestMailboxFindsAnyCopy(t *testing.T) {
 		}
 		f.expectRows(e, count+"mailbox = ?", "3", "Clients")
 		f.expectRows(e, count+"subject = ? OR mailbox = ? AND size > ?", "3", "none", "Clients", 0)
+	}
+	for _, dialect := range []string{"", "sqlite"} {
+		body := fmt.Sprintf(`{"database": "mail", "dialect": %q, "sql": %q, "args": {"box": "Clients"}}`, dialect, count+"mailbox = :box OR size < 0")
+		if _, got := f.post("/api/v1/sql", body); !strings.Contains(got, "[[3]]") {
+			t.Errorf("%s: got %s, want 3", body, got)
+		}
 	}
 	f.expectRows(entrance{"mail", ""}, count+"mailbox = ANY ($1)", "3", "{Clients}")
 

@@ -196,6 +196,50 @@ func TestQueryOnMailKeepsItsDialect(t *testing.T) {
 	f.later(1, 2)
 }
 
+func TestNewQueryOnMailIgnoresCaseAtEveryLevel(t *testing.T) {
+	const like = "SELECT 1 / count(*), 'LIKE' FROM account WHERE address LIKE 'ANN@%' AND address !~~ 'x'"
+	for level, want := range map[int]string{
+		20: "_default=1&_dialect=postgresql&_zone=UTC " + strings.NewReplacer(" LIKE ", " ILIKE ", "~~", "~~*").Replace(like),
+		21: "_dialect=mail&_zone=UTC " + like,
+	} {
+		f := newFixture(t)
+		f.SetLevel(level)
+		f.SetSQLTranslator(pgwire.New(pgwire.Config{Databases: f.Store}).Translate)
+		f.schedule.Database = "mail"
+
+		for range 2 { // a script sets it again
+			warning, err := f.service.SetWithQuery(t.Context(), f.schedule, QueryChange{SQL: like}, false)
+			f.Must(err)
+			saved, err := f.service.saved(t.Context(), f.schedule.Key)
+			if got := saved.View + " " + saved.SQL; err != nil || got != want || warning != "" {
+				t.Errorf("level %d: got %q, %q and %v, want %q", level, got, warning, err, want)
+			}
+		}
+	}
+}
+
+func TestOwnerLearnsOnceThatTheShellAnswersDifferently(t *testing.T) {
+	f := newFixture(t)
+	f.SetSQLTranslator(pgwire.New(pgwire.Config{Databases: f.Store}).Translate)
+	notices := 0
+	f.service.NotifyOfReadings = func(context.Context, Schedule) error { notices++; return nil }
+
+	old := storage.TeamQuery{Account: f.schedule.Account} // as an earlier release saved it: without a dialect
+	old.Name, old.SQL = "Stock", "SELECT lower('Ü')"
+	f.Must(f.SaveTeamQuery(t.Context(), "mail", old))
+	f.schedule.Database = "mail"
+	f.Must(f.service.Set(t.Context(), f.schedule, "", false))
+
+	for range 2 {
+		saved, err := f.service.saved(t.Context(), f.schedule.Key)
+		f.Must(err)
+		f.Must(f.service.review(t.Context(), f.schedule, saved))
+	}
+	if saved, err := f.service.saved(t.Context(), f.schedule.Key); err != nil || notices != 1 || saved.View != "_dialect=sqlite" {
+		t.Errorf("got %d notices, the view %q and %v, want one notice and the dialect sqlite", notices, saved.View, err)
+	}
+}
+
 func TestReadingOfAChangedQuery(t *testing.T) {
 	f := newFixture(t)
 	f.SetSQLTranslator(pgwire.New(pgwire.Config{Databases: f.Store}).Translate)
@@ -212,9 +256,9 @@ func TestReadingOfAChangedQuery(t *testing.T) {
 		view, complaint string
 	}{
 		{"Old", "UTC", QueryChange{SQL: "SELECT 1"}, "_zone=UTC", ""},
-		{"Old", "UTC", QueryChange{SQL: "SELECT 2"}, "_zone=UTC", "in the dialect sqlite"},
-		{"Old", "CET", QueryChange{SQL: lastMonth}, "_dialect=auto&_zone=CET", "in the dialect auto"},
-		{"Old", "CET", QueryChange{Dialect: "sqlite"}, "_dialect=sqlite&_zone=CET", "only the year"},
+		{"Old", "UTC", QueryChange{SQL: "SELECT 2"}, "_dialect=sqlite&_zone=UTC", "in the dialect sqlite"},
+		{"Old", "CET", QueryChange{SQL: lastMonth}, "_dialect=sqlite&_zone=UTC", "cannot calculate"},
+		{"Old", "CET", QueryChange{SQL: lastMonth, Dialect: "auto"}, "_dialect=auto&_zone=CET", ""},
 		{"New", "UTC", QueryChange{SQL: "SELECT 1", Dialect: "postgresql"}, "", "choose auto or sqlite"},
 		{"New", "UTC", QueryChange{SQL: "SELECT @name"}, "_dialect=sqlite&_zone=UTC", "in the dialect sqlite"},
 		{"Alike", "UTC", QueryChange{SQL: "SELECT 1"}, "_dialect=auto&_zone=UTC", "in the dialect auto"},

@@ -62,20 +62,25 @@ func (s *Service) changed(ctx context.Context, in Schedule, q storage.TeamQuery,
 }
 
 // chooseDialect returns the dialect to save with a query that has none. One that was stored has been read as SQLite's.
-// A new text for an auto database gets the other dialect if only that understands it.
+// A new text gets the other dialect if only that understands it, except in a new query on mail.
 func (s *Service) chooseDialect(ctx context.Context, in Schedule, q storage.TeamQuery, wasStored, isNew bool) string {
-	preferred, other := dialect.Auto, dialect.SQLite
+	preferred, other := shellDialect(in.Database), dialect.SQLite
 	switch {
 	case wasStored:
 		preferred, other = other, preferred
 	case in.Database == storage.MailDatabase:
-		return dialect.Mail
+		return preferred
 	}
 
 	if isNew && !s.understands(ctx, in, q, preferred) && s.understands(ctx, in, q, other) {
 		return other
 	}
 	return preferred
+}
+
+// shellDialect returns the dialect in which the shell asks a database that has several.
+func shellDialect(database string) string {
+	return question.Dialects(storage.Database{Name: database})[0]
 }
 
 // understands reports whether a dialect answers a query without an error or a warning.
@@ -118,7 +123,7 @@ func (s *Service) review(ctx context.Context, in Schedule, q storage.TeamQuery) 
 // change from one run to the next prove nothing.
 func (s *Service) readingsDiffer(ctx context.Context, in Schedule, q storage.TeamQuery) bool {
 	first := s.answer(ctx, in, q, dialect.SQLite)
-	other := s.answer(ctx, in, q, question.Dialects(storage.Database{Name: in.Database})[0])
+	other := s.answer(ctx, in, q, shellDialect(in.Database))
 	return first.err == nil && other.err == nil && first.sum != other.sum && s.answer(ctx, in, q, dialect.SQLite).sum == first.sum
 }
 

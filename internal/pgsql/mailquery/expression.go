@@ -11,7 +11,8 @@ var (
 	comparisons = syntax.NewKeywords("= == <> != < <= > >= IS")
 	matches     = syntax.NewKeywords("LIKE ILIKE GLOB SIMILAR ~ ~* ~~ ~~*")
 	// textFunctions compute a text from one row.
-	textFunctions = syntax.NewKeywords("lower upper pg_lower pg_upper trim btrim ltrim rtrim substr substring left right replace split_part concat")
+	textFunctions = syntax.NewKeywords(`lower upper pg_lower pg_upper trim btrim ltrim rtrim substr substring left right replace
+		split_part concat format printf`)
 )
 
 // condition examines a condition of WHERE, ON or HAVING. reachesViews says that SQLite tells the tables of its conjuncts.

@@ -26,6 +26,9 @@ const PostgreSQLDatabase = "mail.postgresql"
 // DialectKey names that dialect in the console's URLs and in saved queries.
 const DialectKey = "_dialect"
 
+// DefaultKey marks a saved query in the default dialect of mail that is stored in postgresql, for older nodes.
+const DefaultKey = "_default"
+
 // DialectHint ends the hint of an error that a statement for SQLite may get in the default dialect of mail.
 const DialectHint = `mail speaks PostgreSQL's dialect; the console has SQLite's beside Run; ` +
 	`elsewhere, give --dialect sqlite, "dialect": "sqlite" or options=-cmail.dialect=sqlite`

@@ -35,11 +35,16 @@ const ZoneKey = "_zone"
 
 // InLink returns the reading in the parameters of a link.
 func InLink(form url.Values) Reading {
-	return Reading{Dialect: form.Get(mailview.DialectKey), Zone: form.Get(ZoneKey)}
+	r := Reading{Dialect: form.Get(mailview.DialectKey), Zone: form.Get(ZoneKey)}
+	if r.Dialect == dialect.PostgreSQL && form.Has(mailview.DefaultKey) { // a new text with LIKE must ignore case too
+		r.Dialect = dialect.Mail
+	}
+	return r
 }
 
 // AddTo stores r in the parameters of a link.
 func (r Reading) AddTo(form url.Values) {
+	form.Del(mailview.DefaultKey)
 	for key, value := range map[string]string{mailview.DialectKey: r.Dialect, ZoneKey: r.Zone} {
 		form.Del(key)
 		if value != "" {

@@ -42,6 +42,7 @@ func (n *Node) SQL(statements ...string) (SQLAnswer, error) {
 type (
 	SQLRequest struct {
 		Database    string         `json:"database"`
+		Dialect     string         `json:"dialect,omitempty"`
 		Consistency string         `json:"consistency,omitempty"`
 		Transaction bool           `json:"transaction"`
 		Statements  []SQLStatement `json:"statements"`
@@ -115,9 +116,9 @@ func (n *Node) ListedDatabase() ListedDatabase {
 	return list[0]
 }
 
-// SQL runs a query on the database mail over HTTP.
+// SQL runs a query on the database mail over HTTP, in SQLite's dialect.
 func (n Office) SQL(user, query string) string {
-	return n.Basic(user, "POST", "", "/api/v1/sql", `{"database": "mail", "sql": "`+query+`"}`)
+	return n.Basic(user, "POST", "", "/api/v1/sql", `{"database": "mail", "dialect": "sqlite", "sql": "`+query+`"}`)
 }
 
 // StorePostgreSQL creates a postgresql database with objects and values of many kinds.
