@@ -65,7 +65,7 @@ func TestStoredTableWithSlipsKeepsItsRules(t *testing.T) {
 	t.Parallel()
 	conn := defineAsEarlierRelease(t, startTrivetIn(t, "postgresql"),
 		"CREATE TABLE t (id int, n int DEFAULT 7::int (2) CONSTRAINT big CHECK (n > 1 = true))",
-		"CREATE UNIQUE INDEX i ON t ((id::int (2))) WHERE n > 1 = true")
+		"CREATE UNIQUE INDEX i ON t ((id::int (2)), length(to_tsvector(id::text))) WHERE n > 1 = true")
 	ask(t, conn, "ALTER TABLE t RENAME n TO m; ALTER TABLE t ALTER id TYPE bigint, ADD k serial, ADD CHECK (id > 0); ALTER TABLE t RENAME TO u")
 
 	if got := ask(t, conn, "INSERT INTO u (id) VALUES (1) RETURNING m"); got != "7" {

@@ -111,6 +111,10 @@ var changeVerbs = syntax.NewKeywords("INSERT UPDATE DELETE")
 func (c slipComparison) runScript(path string, stream uint64, perStatement float64) {
 	r := seeds.Rand(stream)
 	for _, s := range sqlscript.Read(path) {
+		if s.Refused != "" && strings.HasPrefix(s.SQL, "CREATE VIEW") { // only the peer's tables would have it as a dependent
+			continue
+		}
+
 		var outcomes []slipOutcome
 		isAlone := c.peer.TxStatus() == 'I' && c.trivet.TxStatus() == 'I' && !outlastsRollback.Has(syntax.Verb(s.SQL))
 		for left := perStatement; isAlone && s.Recorded.State() == "" && r.Float64() < left; left-- {

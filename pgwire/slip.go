@@ -3,6 +3,7 @@ package pgwire
 import (
 	"fmt"
 	"runtime/debug"
+	"strings"
 
 	"trivet/internal/pgsql/slip"
 	"trivet/pgsql"
@@ -45,7 +46,7 @@ func (s *session) checkSetting(stmt *statement) error {
 	}
 
 	switch {
-	case c.Sees("NAMES") && c.Peek(1).Kind == syntax.Word && !c.Peek(1).Is("DEFAULT"):
+	case c.Sees("NAMES") && (c.Peek(1).Kind == syntax.Word || c.Peek(1).Kind == syntax.Quoted) && !c.Peek(1).Is("DEFAULT"):
 		return s.refuseSlip("42601", "SET NAMES takes a text", "write the encoding in quotes")
 	case c.Sees("TIME", "ZONE", "-") && c.Peek(3).Kind != syntax.Number:
 		return s.refuseSlip("42601", "only a number can follow the sign of a time zone", "omit the quotes")
@@ -57,7 +58,7 @@ func (s *session) checkSetting(stmt *statement) error {
 	case stmt.Verb != "SET" && !(isNamed && c.Done()):
 		return s.refuseSlip("42601", stmt.Verb+" takes the name of a setting, or ALL", "write one name, without quotes")
 	case stmt.Verb == "SET" && !(isNamed && acceptAssignment(c) && c.Done()):
-		return s.refuseSlip("42601", "this SET has no name and value", "write SET name = value, with commas between several values")
+		return s.refuseSlip("42601", "this SET has no name and value", "write SET name = 'value', with commas between several values")
 	}
 	return nil
 }
@@ -82,7 +83,12 @@ func acceptName(c *syntax.Cursor) bool {
 
 func acceptValue(c *syntax.Cursor) bool {
 	c.AcceptAny("-", "+")
-	return acceptName(c) || c.Peek(-1).Kind == syntax.String || c.Peek(-1).Kind == syntax.Number
+	return acceptName(c) || c.Peek(-1).Kind == syntax.String || isNumber(c.Peek(-1))
+}
+
+// isNumber reports whether a token is a number without a unit, unlike 20s.
+func isNumber(t syntax.Token) bool {
+	return t.Kind == syntax.Number && strings.ContainsAny(t.Text[len(t.Text)-1:], ".0123456789")
 }
 
 // contain turns a panic of the translator into an error of its statement, so that the connection survives. It must

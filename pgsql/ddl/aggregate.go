@@ -19,7 +19,8 @@ var tuningOptions = syntax.NewKeywords(`sspace finalfunc_modify combinefunc seri
 func (c routineChange) createAggregate() {
 	r := &routine.Routine{Language: "sql", Inline: true, Volatility: "STABLE", Aggregate: &routine.Aggregate{}}
 	r.Name = pgddl.Place(c.session(), routine.Permanent(c.ObjectName()))
-	if !c.Peek(2).Is("=") { // the old syntax has the option BASETYPE instead
+	isOldSyntax := c.Peek(2).Is("=") // which has the option BASETYPE instead
+	if !isOldSyntax {
 		r.Params = c.params()
 	}
 	functions := map[string]string{}
@@ -28,6 +29,9 @@ func (c routineChange) createAggregate() {
 		c.aggregateOption(r, functions)
 	}
 	c.Expect(")")
+	if isOldSyntax && r.Params == nil {
+		fail("42P13", "aggregate input type must be specified")
+	}
 	if r.Aggregate.State == "" || functions["sfunc"] == "" {
 		fail("42P13", "an aggregate needs SFUNC and STYPE")
 	}

@@ -325,11 +325,18 @@ func (c routineChange) checkReplacement(old, r *routine.Routine) {
 func (c routineChange) existing() (found *routine.Routine) {
 	wanted := &routine.Routine{Name: c.ObjectName()}
 	named := routine.OnPath(c.schema(), wanted.Name)
+	if c.Object == "AGGREGATE" && !c.Sees("(") {
+		c.refuseSlip("an aggregate needs the types of its arguments", "write them in parentheses, or (*)")
+	}
+
 	from := c.At
 	switch {
 	case c.Sees("(") && named == nil && c.Optional: // the types may not exist either
 		c.Next()
 		for more := !c.Sees(")"); more; more = c.Accept(",") {
+			if c.Peek(1).Kind == syntax.Word && !typeContinuations.Has(c.Peek(1).Text) {
+				c.refuseTypeAsName()
+			}
 			if c.Until(",") == "" {
 				c.Unexpected()
 			}
@@ -374,7 +381,8 @@ func (c routineChange) alterRoutine() {
 		c.renameRoutine(old, namespace.Beside(r.Name, c.Name()))
 		return
 	default:
-		for c.option(&r); !c.Done() && !c.Accept("RESTRICT"); {
+		for given := map[string]bool{}; len(given) == 0 || !c.Done() && !c.Accept("RESTRICT"); {
+			c.refuseRepeatedOption(given)
 			c.option(&r)
 		}
 	}

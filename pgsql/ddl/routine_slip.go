@@ -38,7 +38,13 @@ func (c routineChange) checkExpression(source string) {
 // checkType aborts unless a text is the name of one type, in a schema that exists.
 func (c routineChange) checkType(written string) {
 	name := routine.NewCursor(written)
-	if slices.ContainsFunc(name.Tokens, func(t syntax.Token) bool { return t.Is("%") }) { // column%TYPE
+	if slices.ContainsFunc(name.Tokens, func(t syntax.Token) bool { return t.Is("%") }) {
+		for name.Name(); name.Accept("."); { // table.column%TYPE
+			name.Name()
+		}
+		if !name.Sees("%") {
+			c.refuseSlip("%TYPE takes one column", "write table.column%TYPE")
+		}
 		return
 	}
 
@@ -66,7 +72,7 @@ var sameOptions = map[string]string{"STABLE": "IMMUTABLE", "VOLATILE": "IMMUTABL
 func (c routineChange) refuseRepeatedOption(given map[string]bool) {
 	word := strings.ToUpper(c.Peek(0).Text)
 	option := cmp.Or(sameOptions[word], word)
-	if given[option] && option != "SET" {
+	if given[option] && option != "SET" && option != "RESET" {
 		c.refuseSlip("conflicting or redundant options", "give each option once")
 	}
 	given[option] = true

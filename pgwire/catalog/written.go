@@ -94,7 +94,7 @@ func numberConstant(text string) string {
 
 func (asWritten) Expression(t *schema.Table, k *schema.Constraint) string {
 	if k.Kind == syntax.Generated {
-		return portable.Enclosed(repaired(k.Owner.Generated))
+		return portable.Enclosed(slip.WithSearchConfiguration(repaired(k.Owner.Generated)))
 	}
 	return portable.Enclosed(cmp.Or(amongStrings(t, k.Source), repaired(k.Source)))
 }
@@ -155,7 +155,7 @@ func (p asWritten) Index(t *schema.Table, x schema.Index) (keys []string, defini
 
 	x.Parts = slices.Clone(x.Parts)
 	for i := range x.Parts {
-		x.Parts[i].Expr = repaired(x.Parts[i].Expr)
+		x.Parts[i].Expr = slip.WithSearchConfiguration(repaired(x.Parts[i].Expr))
 		keys = append(keys, x.Parts[i].String())
 	}
 	if x.Predicate != "" {

@@ -63,6 +63,9 @@ func readRelationChange(r *reader, kind string) func(*migration, *schema.Table) 
 		owner := r.identifier()
 		return func(m *migration, _ *schema.Table) { m.setOwner(owner) }
 	case kind == "SEQUENCE" && !r.Sees("SET"):
+		if r.Done() {
+			r.Unexpected()
+		}
 		options := readSequenceOptions(r)
 		return func(m *migration, t *schema.Table) { m.alterSequence(t, options) }
 	}

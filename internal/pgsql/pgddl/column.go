@@ -60,7 +60,7 @@ func readColumnClauses(r *reader, d *columnDefinition) {
 			d.Default = r.resolved(r.until(clauseWords...))
 		case r.Accept("GENERATED", "ALWAYS", "AS", "("):
 			r.At--
-			d.Generated = correction.Mark(r.resolved(r.parenthesised()))
+			d.Generated = correction.Mark(r.immutable(r.parenthesised()))
 			r.Expect("STORED")
 		case r.Sees("GENERATED"):
 			d.Identity, d.sequence = readIdentity(r)

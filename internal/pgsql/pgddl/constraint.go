@@ -83,7 +83,12 @@ func (c *constraint) readReference(r *reader) {
 		refuse("MATCH PARTIAL", "use MATCH SIMPLE or FULL")
 	}
 	c.MatchFull = !r.Accept("MATCH", "SIMPLE") && r.Accept("MATCH", "FULL")
-	for r.Sees("ON") {
+	for given := map[string]bool{}; r.Sees("ON"); {
+		if given[r.Peek(1).Folded()] {
+			r.Unexpected()
+		}
+		given[r.Peek(1).Folded()] = true
+
 		if r.Accept("ON", "UPDATE") {
 			c.OnUpdate = readAction(r)
 			if r.Sees("(") {

@@ -63,14 +63,14 @@ func readIndexKey(r *reader) (k schema.IndexKey) {
 	switch {
 	case r.Sees("("):
 		r.skipTerm()
-		k.Expr = r.resolved(r.Since(from))
+		k.Expr = r.immutable(r.Since(from))
 		if r.At == from+3 && r.Tokens[from+1].Kind != syntax.String && r.Tokens[from+1].Kind != syntax.Number {
 			k = schema.IndexKey{Column: r.Tokens[from+1].Folded()}
 		}
 	case r.Peek(1).Is("("):
 		r.Next()
 		r.skipTerm()
-		k.Expr = r.resolved(r.Since(from))
+		k.Expr = r.immutable(r.Since(from))
 	default:
 		k.Column = r.identifier()
 	}

@@ -69,6 +69,10 @@ func readBound(r *reader) (b partition.Bound) {
 
 // checkScheme checks the keys of a partitioned table.
 func (t *table) checkScheme() {
+	if len(t.Columns) == 0 {
+		fail("42703", "a partitioned table needs the columns of its key")
+	}
+
 	for _, key := range t.Partitioning.Keys {
 		t.requireSameKey(key)
 		if t.old == nil && t.isCorrected(key) {

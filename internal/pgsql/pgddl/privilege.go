@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
@@ -56,15 +57,17 @@ func readGranted(r *reader) {
 		r.At += 3
 	}
 
+	isPrivilege := r.SeesAny("ALL", "SELECT", "CREATE", "REFERENCES") // no role has such a name
 	list(r, func() []string {
 		if !r.Accept("ALL", "PRIVILEGES") && !r.Accept("ALTER", "SYSTEM") {
 			r.identifier()
 		}
 		return r.columns()
 	})
-	if !r.Accept("ON") {
+	if !isPrivilege && !r.Sees("ON") {
 		return
 	}
+	r.Expect("ON")
 
 	switch {
 	case r.Accept("LARGE", "OBJECTS"):
@@ -72,6 +75,9 @@ func readGranted(r *reader) {
 	case r.Accept("ALL"):
 		r.Keyword()
 		r.Expect("IN", "SCHEMA")
+	case r.schema.IsPostgreSQL() && r.Accept("SCHEMA"):
+		requireSchemas(r)
+		return
 	case !r.Peek(1).Is("."):
 		for _, class := range objectClasses {
 			if r.Accept(strings.Fields(class)...) {
@@ -82,6 +88,15 @@ func readGranted(r *reader) {
 
 	for skipObject(r); r.Accept(","); {
 		skipObject(r)
+	}
+}
+
+// requireSchemas reads the names of schemas that must exist.
+func requireSchemas(r *reader) {
+	for _, name := range list(r, r.newName) {
+		if !namespace.IsSystem(name) {
+			pgsql.Abort(r.schema.Path.Require(name))
+		}
 	}
 }
 

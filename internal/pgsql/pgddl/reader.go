@@ -76,7 +76,10 @@ func (r *reader) parenthesised() string {
 	if !r.Sees("(") || r.Sees("(", ")") {
 		r.Unexpected()
 	}
-	r.skipTerm()
+	if r.skipTerm(); !r.Peek(-1).Is(")") {
+		r.At--
+		r.Unexpected()
+	}
 	return r.Source[r.Tokens[from+1].Pos:r.Tokens[r.At-2].End()]
 }
 
@@ -121,6 +124,14 @@ func (r *reader) resolved(source string) string {
 	source = overload.ToHome(r.schema, source, r.scope)
 	r.written = append(r.written, source)
 	return source
+}
+
+// immutable is like [reader.resolved] for the expression of an index or a generated column.
+func (r *reader) immutable(source string) string {
+	if slip.WithSearchConfiguration(source) != source {
+		r.refuseSlip(slip.Error("42P17", "to_tsvector without a configuration is not IMMUTABLE", "write to_tsvector('english', …)"))
+	}
+	return r.resolved(source)
 }
 
 // refuseSlip aborts with the error for a slip, which may be nil, unless the statement may have slips.

@@ -39,10 +39,16 @@ func CheckNames(r *routine.Routine, env bind.Env) (err error) {
 	for _, d := range f.params {
 		f.declare(d)
 	}
+
+	var further []string
+	if r.Inline { // it cannot call itself
+		further = []string{"42883"}
+	}
+
 	var last *plan
 	for _, q := range p.queries {
 		last = nil
-		requireNames(func() { last = f.translate(q, env, nil) })
+		requireNames(func() { last = f.translate(q, env, nil) }, further...)
 	}
 	if last != nil && len(last.fields) > 1 && r.Returns != routine.Void && !f.resultType().IsRow() {
 		fail("42P13", "return type mismatch in function declared to return %s: "+

@@ -34,8 +34,21 @@ func RefuseSlips(r *routine.Routine) (err error) {
 	return nil
 }
 
+// otherVerbs begin the further statements that PostgreSQL takes in a body in SQL.
+var otherVerbs = syntax.NewKeywords(`ANALYSE CHECKPOINT CLOSE CLUSTER COPY DEALLOCATE DECLARE DISCARD EXECUTE EXPLAIN FETCH
+	MOVE PREPARE SHOW VACUUM`)
+
 func (p *parser) refuseSlips() {
+	for _, d := range p.declarations {
+		if strings.HasSuffix(d.typeName, ",") {
+			pgsql.Abort(slip.Error("42601", "a comma follows the type of "+syntax.QuoteName(d.name), "end each declaration with a semicolon"))
+		}
+	}
+
 	for _, q := range p.queries {
+		if verb := syntax.Verb(q.text); p.Language == "sql" && !dataVerbs.Has(verb) && !sqlVerbs.Has(verb) && !otherVerbs.Has(verb) {
+			pgsql.Abort(q.inBody(slip.Error("42601", "a part of the body is no statement", "begin it with SELECT or another command")))
+		}
 		if p.Inline && !dataVerbs.Has(syntax.Verb(q.text)) {
 			pgsql.Abort(q.inBody(slip.Error("42601", "BEGIN ATOMIC takes only queries and changes of rows",
 				"correct the statement, or write the body in quotes")))
