@@ -24,6 +24,7 @@ import (
 	reachpart "trivet/internal/feature/reach/part"
 	sendmailpart "trivet/internal/feature/sendmail/part"
 	switchpart "trivet/internal/feature/switchover/part"
+	"trivet/internal/feature/zoneindex"
 	mailpart "trivet/internal/mail/part"
 	sievepart "trivet/internal/mail/sieve/part"
 	"trivet/node/internal/steering"
@@ -81,6 +82,7 @@ func (n *Node) declareFeatures() []feature.Part {
 		levelpart.Feature(n.Store),
 		n.manifest.Feature(),
 		policypart.Feature(n.cluster),
+		zoneindex.Feature(n.Replica, n.sites),
 		n.reports.Feature(),
 	}
 }

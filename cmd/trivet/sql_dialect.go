@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/zoned"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
@@ -18,7 +19,7 @@ type shellDialect struct {
 
 var sqliteShell = shellDialect{
 	tables: `SELECT type, name FROM pragma_table_list WHERE schema = 'main' AND type <> 'shadow'
-		AND name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name <> '` + dialect.View + `' ORDER BY name`,
+		AND name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name <> '` + dialect.View + `' AND NOT ` + zoned.IsStamp + ` ORDER BY name`,
 	table: []string{
 		`SELECT name, type, CASE "notnull" WHEN 1 THEN 'not null' ELSE '' END AS "null",
 			dflt_value AS "default", CASE WHEN pk > 0 THEN 'primary key' ELSE '' END AS key

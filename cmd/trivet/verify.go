@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/pgsql/zoned"
 	"trivet/node"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -44,10 +43,6 @@ func (c nodeCommands) verify(ctx context.Context, in integrity.VerificationReque
 	}
 	if err != nil {
 		return err
-	}
-
-	if changes {
-		found.Problems = zoned.WithoutStaleIndexes(found.Problems)
 	}
 
 	v := integrity.NewVerification(found)

@@ -29,6 +29,10 @@ func (d definitions) nameChangedZones(ctx context.Context, s *schema.Schema) {
 	var checks []func()
 	for _, table := range d.untranslatedTables(ctx, s) {
 		for _, use := range zoned.In(s, table) {
+			if use.Kind == zoned.Index { // the leader builds it again
+				continue
+			}
+
 			switch zone := d.changedZoneOf(ctx, table, use); {
 			case zone == "":
 			case use.Kind == zoned.Check:
@@ -70,14 +74,9 @@ func zoneRemedy(s *schema.Schema, t *schema.Table, use zoned.Use) (object, remed
 		table = namespace.SQL(t.Name)
 	}
 
-	switch {
-	case use.Kind == zoned.Partitioning:
+	if use.Kind == zoned.Partitioning {
 		return "the partition key of " + label, "rows near a bound move to the next partition by themselves, " +
 			"so add a DEFAULT partition if that bound has no neighbour"
-	case use.Kind == zoned.Index && s.IsPostgreSQL():
-		return "index " + namespace.Label(use.Name), afterwards + "REINDEX TABLE " + table
-	case use.Kind == zoned.Index:
-		return "index " + use.Name, afterwards + "REINDEX " + table
 	}
 
 	// SQLite computes all generated columns of a row again when any column is set.

@@ -41,9 +41,7 @@ func TestTrialNamesWhatUsesAChangedZone(t *testing.T) {
 
 	lines := pgsql.Must((&trial{store: f.Store, changedZones: []string{"Cuba", "Europe/Berlin"}}).run(ctx))
 	got := strings.Join(lines, "\n")
-	want := []string{"index shop.by_day uses Europe/Berlin", "index shop.by_function uses Europe/Berlin",
-		"index shop.by_own_zone uses a zone in the column zone", "index shop.lower_case uses Europe/Berlin",
-		"generated column wall of shop.sale", "the partition key of log", "table shop.sale: rows fail the check early"}
+	want := []string{"generated column wall of shop.sale", "the partition key of log", "table shop.sale: rows fail the check early"}
 	for _, line := range want {
 		if !strings.Contains(got, line) || len(lines) != len(want) {
 			t.Fatalf("got\n%s\nwant one line with each of %q", got, want)

@@ -8,6 +8,7 @@ import (
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/portable"
 	"trivet/internal/pgsql/routine"
+	"trivet/internal/pgsql/zoned"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 )
@@ -24,7 +25,7 @@ func (c *catalog) describeTables() {
 	for _, o := range c.objects {
 		table := strings.ToLower(o.Table)
 		switch {
-		case o.Name == schema.NotesTable, o.Name == schema.DialectView:
+		case o.Name == schema.NotesTable, o.Name == schema.DialectView, strings.HasPrefix(o.Name, zoned.StampPrefix):
 		case c.exact && o.Kind != "trigger" && namespace.IsReserved(o.Name):
 		case o.Kind == "table", o.Kind == "view":
 			relations = append(relations, o)

@@ -80,6 +80,7 @@ type authorizer struct {
 	untouched map[string]bool
 	reads     map[string]bool // if not nil, it collects the tables that are read
 	volatile  bool            // a function was seen whose result may change from call to call
+	zones     zoneGuard
 }
 
 // authorizers maps each sqlite3 pointer to its authorizer, because a C callback cannot carry a Go
@@ -126,6 +127,9 @@ func (c *conn) restrict() {
 // a code.
 func authorize(_ *libc.TLS, db uintptr, action int32, first, second, schema, _ uintptr) int32 {
 	a := authorizers.of(db)
+	if a != nil && (action == lib.SQLITE_READ || action == lib.SQLITE_INSERT) {
+		a.zones.check(db, libc.GoString(first), action == lib.SQLITE_INSERT)
+	}
 	if a == nil || a.internal {
 		return lib.SQLITE_OK
 	}

@@ -5,6 +5,9 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
+	"maps"
+	"math"
 	"slices"
 
 	lib "modernc.org/sqlite/lib"
@@ -14,6 +17,7 @@ import (
 	"trivet/internal/pgsql/zoned"
 	"trivet/internal/storage/cptr"
 	"trivet/internal/storage/pages"
+	"trivet/internal/storage/sqliteos"
 )
 
 // Frozen is a consistent read-only view of a database file.
@@ -79,39 +83,46 @@ func (f *Frozen) Problems(ctx context.Context) (problems []string, err error) {
 		defer func() { db.Fflags &^= lib.SQLITE_IgnoreChecks }()
 	}
 
-	st, _, err := f.s.c.prepare("PRAGMA integrity_check", 0)
+	const most = 100
+	outdated := f.outdatedIndexes()
+	limit := most
+	if len(outdated) > 0 { // their rows must not use up the limit
+		limit = math.MaxInt32
+	}
+
+	st, _, err := f.s.c.prepare(fmt.Sprintf("PRAGMA integrity_check(%d)", limit), 0)
 	if err != nil {
 		return nil, err
 	}
 	defer st.finalize()
-	for {
+
+	for len(problems) < most {
 		row, err := st.step()
 		if err != nil || !row {
 			return problems, err
 		}
-		if line := f.explained(st.text(0)); line != "ok" && !slices.Contains(problems, line) {
+
+		line := st.text(0)
+		index := indexProblem.FindStringSubmatch(line)
+		if line != "ok" && (index == nil || !outdated[index[1]]) && !slices.Contains(problems, line) {
 			problems = append(problems, line)
 		}
 	}
+	return problems, nil
 }
 
 var indexProblem = lazyregexp.New(`^(?:row \d+ missing from|wrong # of entries in|non-unique entry in) index (.+)$`)
 
-// explained returns a line of the integrity check, or else the likely cause if it concerns an index that uses a time zone.
-func (f *Frozen) explained(line string) string {
-	found := indexProblem.FindStringSubmatch(line)
-	if found == nil {
-		return line
+// outdatedIndexes returns the indexes that may have been built under other time zone rules. They are no damage:
+// no query uses them until the leader has built them again.
+func (f *Frozen) outdatedIndexes() map[string]bool {
+	usesZone, err := f.s.c.computedIndexes()
+	if err != nil || sqliteos.FindTable(f.s.c.db, zoned.Stamp()) != nil { // the integrity check names the error's cause
+		return nil
 	}
 
-	usesZone := false
-	_, _ = f.s.c.row(`SELECT group_concat(o.sql, ' ') FROM sqlite_schema i, sqlite_schema o WHERE i.type = 'index' AND i.name = ?
-		AND (o.name IN (i.name, i.tbl_name) OR instr(i.sql, 'pg_call_') AND o.name GLOB 'trivet_routine:*')`,
-		func(st *stmt) { usesZone = zoned.MayUse(st.text(0)) }, found[1]) // after an error, the line stays
-	if !usesZone {
-		return line
-	}
-	return "index " + found[1] + zoned.StaleIndex
+	maps.DeleteFunc(usesZone, func(_ string, uses bool) bool { return !uses })
+	return usesZone
 }
 
 // Close ends the read transaction.

@@ -329,6 +329,7 @@ type stmt struct {
 func (c *conn) prepare(sql string, flags uint32) (*stmt, string, error) {
 	if c.authorizer != nil {
 		c.authorizer.seen = StatementKind{}
+		c.authorizer.zones.inserted = nil
 	}
 
 	text, err := libc.CString(sql)

@@ -6,7 +6,6 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
-	"trivet/internal/storage/cptr"
 	"trivet/internal/storage/sqliteos"
 )
 
@@ -75,8 +74,7 @@ func (c *conn) inspect(ctx context.Context, in Statement, sink Sink) error {
 
 // schemaVersion returns the schema version that the connection last read, without reading the file.
 func (c *conn) schemaVersion() int64 {
-	main := cptr.At[lib.TDb](cptr.At[lib.Tsqlite3](c.db).FaDb)
-	return int64(cptr.At[lib.TSchema](main.FpSchema).Fschema_cookie)
+	return sqliteos.SchemaVersion(c.db)
 }
 
 // setSchemaVersion changes the schema version within the open transaction.

@@ -234,6 +234,7 @@ func (c *conn) prepareAfresh(sql string) (*stmt, string, error) {
 	if err := c.refreshSchema(); err != nil {
 		return nil, "", err
 	}
+	c.reviewIndexes() // INDEXED BY fails for an index that the planner avoids
 	return c.prepareWithMail(sql, lib.SQLITE_PREPARE_PERSISTENT)
 }
 
@@ -257,6 +258,7 @@ func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, er
 		return Outcome{Kind: s.info}, err
 	}
 
+	s.c.reviewIndexes()
 	s.refreshStatistics(false)
 	defer s.countSteps()
 

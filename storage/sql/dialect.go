@@ -49,17 +49,7 @@ func (s *Store) dialectOf(ctx context.Context, id int64, since uint64) (string, 
 	}
 
 	now := knownDialect{name: dialect.Auto, asOf: s.engine.Machine().Applied()}
-	s.mu.Lock()
-	h := s.open[id]
-	s.mu.Unlock()
-
-	if h == nil { // a list of all databases must not leave each of them open
-		h = newHost(s, id)
-		defer h.Close()
-	}
-
-	reader := func(context.Context) (Privilege, error) { return database.PrivilegeRead, nil }
-	rows, err := h.NewSession(reader).Inspect(ctx, SQLStatement{SQL: dialect.Query})
+	rows, err := s.InspectDatabase(ctx, id, SQLStatement{SQL: dialect.Query})
 	if err != nil {
 		return "", err
 	}

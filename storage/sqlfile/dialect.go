@@ -12,6 +12,7 @@ import (
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/internal/pgsql/unchecked"
+	"trivet/internal/pgsql/zoned"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
@@ -26,10 +27,10 @@ var (
 	translated = storage.SQLStatement{SQL: "SET " + pgsetting.Untranslated + " = off"}
 )
 
-// lasting is the condition that a row m of sqlite_schema is not about notifications or the
-// temporary objects of a session, which no copy needs.
+// lasting is the condition that a row m of sqlite_schema is not about notifications, the
+// temporary objects of a session or the rules of indexes, which no copy needs.
 const lasting = "m.tbl_name <> '" + sqlfunc.NotificationTable + "' AND m.tbl_name NOT GLOB 'trivet_temp_*' " +
-	"AND m.name NOT GLOB 'trivet_temp_*'"
+	"AND m.name NOT GLOB 'trivet_temp_*' AND NOT m." + zoned.IsStamp
 
 // prepare readies a peer for a copy. If csv is set and the database has the dialect postgresql,
 // it returns a [translatingPeer]. Otherwise the peer takes SQLite's SQL.

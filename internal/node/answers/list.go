@@ -9,6 +9,7 @@ import (
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/plpgsql"
+	"trivet/internal/pgsql/zoned"
 	"trivet/internal/storage/question"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -108,7 +109,7 @@ type view struct {
 // viewsOf returns the users' views. It fails through [pgsql.Abort].
 func viewsOf(s *schema.Schema) (all []view) {
 	if !s.IsPostgreSQL() {
-		for _, o := range pgsql.Must(s.Objects("type = 'view' AND name <> ?", dialect.View)) {
+		for _, o := range pgsql.Must(s.Objects("type = 'view' AND name <> ? AND NOT "+zoned.IsStamp, dialect.View)) {
 			all = append(all, view{name: o.Name, inSQL: syntax.QuoteName(o.Name), source: o.SQL})
 		}
 		return all

@@ -8,6 +8,7 @@ import (
 
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/portable"
+	"trivet/internal/pgsql/zoned"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -40,7 +41,7 @@ func (c *conversion) plan() *plan {
 	p := &plan{conversion: c, portable: portable.New(c.schema)}
 	var tables, views []*schema.Table
 	for _, o := range pgsql.Must(c.schema.Objects(`type IN ('table', 'view') AND name NOT GLOB 'sqlite_*'
-		AND name NOT IN (?, ?) AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')`,
+		AND name NOT IN (?, ?) AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow') AND NOT `+zoned.IsStamp,
 		schema.NotesTable, dialect.View)) {
 		t := pgsql.Must(c.schema.Table(o.Name))
 		switch {

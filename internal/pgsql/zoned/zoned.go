@@ -1,5 +1,5 @@
 // Package zoned finds what a database has stored by the rules of a time zone. AT TIME ZONE counts as immutable, as in
-// PostgreSQL, so an index on (at AT TIME ZONE 'America/Vancouver')::date misses rows once those rules change.
+// PostgreSQL, so an index on (at AT TIME ZONE 'America/Vancouver')::date would miss rows once those rules change.
 package zoned
 
 import (
@@ -18,15 +18,6 @@ var zoneWords = lazyregexp.New(`(?i)at\s+time\s+zone|(zone|date_trunc|make_times
 
 // MayUse reports whether SQL may read the rules of a zone.
 func MayUse(sql string) bool { return zoneWords.MatchString(sql) }
-
-// StaleIndex ends the description of an index that [MayUse] a zone, and disagrees with its table.
-const StaleIndex = " may have been built under other time zone rules; run REINDEX on its table"
-
-// WithoutStaleIndexes removes from the problems of a verification those that new time zone rules cause. They are no
-// reason against an upgrade, and its list of changes has their remedy.
-func WithoutStaleIndexes(problems []string) []string {
-	return slices.DeleteFunc(problems, func(p string) bool { return strings.HasSuffix(p, StaleIndex) })
-}
 
 // Kind is a kind of definition whose results are stored.
 type Kind int

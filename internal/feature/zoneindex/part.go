@@ -1,0 +1,185 @@
+// Package zoneindex builds the indexes that use a time zone again when the zones' rules have changed.
+//
+// Each node looks at a database when it starts and after the database has changed. It removes a stamp of other
+// rules ([zoned.Stamp]), because its own writes would spoil the indexes for the nodes that trust that stamp.
+// Once all nodes that answer have the same rules, the leader rebuilds the indexes and stamps the database.
+package zoneindex
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"trivet/internal/base/tz"
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
+	"trivet/internal/pgsql/zoned"
+	"trivet/node/control"
+	"trivet/node/health"
+	"trivet/node/replica"
+	"trivet/node/sites"
+	"trivet/pgsql/syntax"
+	"trivet/storage"
+)
+
+const (
+	peerRules = "/sql/zone-rules"
+	// stampLevel is the level from which all nodes heed a database's stamp.
+	stampLevel = 21
+	lookEvery  = 2 * time.Second
+	// maxRebuilds limits the databases that are rebuilt at once.
+	maxRebuilds = 2
+)
+
+type service struct {
+	*replica.Replica
+	peers *sites.Service
+
+	mu    sync.Mutex
+	known map[int64]state // by the database's ID
+}
+
+// state is what one version of a database has.
+type state struct {
+	storage.Database
+	indexes []string // that may use a zone
+	foreign []string // the stamps of other rules
+	stamped bool     // with this node's rules
+}
+
+func (s state) outdated() bool { return len(s.indexes) > 0 && !s.stamped }
+
+// Feature declares the rebuilding of indexes.
+func Feature(r *replica.Replica, peers *sites.Service) feature.Part {
+	s := &service{Replica: r, peers: peers}
+	rules := func(context.Context, control.Nothing) (string, error) { return tz.InUse().Release, nil }
+
+	return feature.Part{
+		Name:     "zone indexes",
+		Peers:    map[string]http.Handler{peerRules: sites.PeerHandler(rules)},
+		Findings: []feature.Check{{Topic: health.Database, Run: s.findings}},
+		Jobs:     s.jobs,
+		None:     feature.Operations | feature.Pages,
+	}
+}
+
+func (s *service) jobs() []work.Job {
+	now := make(chan struct{}, 1)
+	now <- struct{}{}
+
+	return []work.Job{{Name: "rebuild the indexes that use a time zone", Effect: work.Internal, EveryNode: true,
+		Table: "database", Every: lookEvery, Wake: now, Tasks: s.tasks, Limit: maxRebuilds}}
+}
+
+// tasks lists the databases that have a foreign stamp, or whose indexes this node must rebuild.
+func (s *service) tasks(ctx context.Context) (tasks []work.Task, _ error) {
+	all, err := s.states(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	rebuilds := slices.ContainsFunc(all, state.outdated) && s.mayRebuild(ctx)
+	for _, d := range all {
+		switch {
+		case len(d.foreign) > 0:
+			tasks = append(tasks, work.Task{Key: d.Name, Run: func(ctx context.Context) error { return s.unstamp(ctx, d) }})
+		case d.outdated() && rebuilds:
+			tasks = append(tasks, work.Task{Key: d.Name, Run: func(ctx context.Context) error { return s.rebuild(ctx, d) }})
+		}
+	}
+	return tasks, nil
+}
+
+// mayRebuild reports whether this node leads, and the others have its rules. A node that is down does not
+// count: it checks the stamps when it returns.
+func (s *service) mayRebuild(ctx context.Context) bool {
+	if _, leads := s.Raft.Term(); !leads || s.Store.Level() < stampLevel {
+		return false
+	}
+
+	others, _ := sites.AskPeers[string](ctx, s.peers, peerRules, control.Nothing{})
+	return !slices.ContainsFunc(others, func(release string) bool { return release != tz.InUse().Release })
+}
+
+// states returns the state of each database that this node can read.
+func (s *service) states(ctx context.Context) (all []state, _ error) {
+	databases, err := s.Store.DatabaseVersions(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	known := make(map[int64]state, len(databases))
+	for _, d := range databases {
+		found, ok := s.known[d.ID]
+		if !ok || found.Version != d.Version || found.Name != d.Name {
+			if found, err = s.read(ctx, d); err != nil { // the finding about databases reports it
+				continue
+			}
+		}
+		known[d.ID] = found
+		all = append(all, found)
+	}
+
+	s.known = known
+	return all, nil
+}
+
+func (s *service) read(ctx context.Context, d storage.Database) (state, error) {
+	const stamps = "SELECT name, NULL FROM sqlite_schema WHERE type = 'view' AND " + zoned.IsStamp
+	rows, err := s.Store.InspectDatabase(ctx, d.ID, storage.SQLStatement{SQL: stamps + " UNION ALL " + zoned.IndexQuery})
+	if err != nil {
+		return state{}, err
+	}
+
+	found := state{Database: d}
+	for _, row := range rows {
+		name := fmt.Sprint(row[0])
+		switch definition, isIndex := row[1].(string); {
+		case isIndex && zoned.MayUse(definition):
+			found.indexes = append(found.indexes, name)
+		case isIndex:
+		case name == zoned.Stamp():
+			found.stamped = true
+		default:
+			found.foreign = append(found.foreign, name)
+		}
+	}
+	return found, nil
+}
+
+func (s *service) unstamp(ctx context.Context, d state) (err error) {
+	for _, name := range d.foreign {
+		err = errors.Join(err, s.run(ctx, d, "DROP VIEW IF EXISTS "+syntax.QuoteName(name)))
+	}
+	return err
+}
+
+// rebuild builds each index in a transaction of its own, so that a collision in one leaves the others right for
+// writes. It stamps the database if all have succeeded.
+func (s *service) rebuild(ctx context.Context, d state) (err error) {
+	for _, name := range d.indexes {
+		err = errors.Join(err, s.run(ctx, d, "REINDEX main."+syntax.QuoteName(name)))
+	}
+	if err != nil {
+		return err
+	}
+	return s.run(ctx, d, "CREATE VIEW IF NOT EXISTS "+syntax.QuoteName(zoned.Stamp())+" AS SELECT 1 AS built")
+}
+
+func (s *service) run(ctx context.Context, d state, sql string) error {
+	session, err := s.Store.OpenSQL(ctx, storage.SQLUser{Operator: true, Untranslated: true}, d.Name, storage.ConsistencySession)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+
+	_, err = session.Transaction(ctx, []storage.SQLStatement{{SQL: sql}})
+	return err
+}
