@@ -41,16 +41,17 @@ const (
 	updateItem = "UPDATE item SET v = v || '+' WHERE id = 1;"
 )
 
+// A connection opens without a call, so its first statement pays one to catch up.
 var tasks = []task{
 	{"SELECT, on a new connection", 1, 0, queries(readItem)},
-	{"INSERT, on a new connection", 1, 1, queries(saveItem)},
-	{"BEGIN, INSERT, COMMIT", 2, 1, queries("BEGIN", saveItem, "COMMIT")},
+	{"INSERT, on a new connection", 2, 1, queries(saveItem)},
+	{"BEGIN, INSERT, COMMIT", 3, 1, queries("BEGIN", saveItem, "COMMIT")},
 	{"five statements, as in TPC-B", 6, 1, again(queries("BEGIN", updateItem, readItem, updateItem, updateItem, saveItem, "COMMIT"))},
 	{"20 pipelined INSERTs", 2, 1, again(batch(20, saveItem))},
 	{"20 pipelined INSERTs, on a new connection", 3, 1, batch(20, saveItem)},
 	{"20 pipelined SELECTs", 1, 0, batch(20, readItem)},
 	{"21 pipelined writes and reads", 2, 1, again(batch(7, updateItem, readItem, saveItem))},
-	{"20 INSERTs in one query", 2, 1, queries("BEGIN;" + strings.Repeat(saveItem, 20) + "COMMIT")},
+	{"20 INSERTs in one query", 3, 1, queries("BEGIN;" + strings.Repeat(saveItem, 20) + "COMMIT")},
 	{"an ORM's migration", 48, 1, user.migration},
 
 	{"9 pipelined STOREs", 1, 1, pipelined(`STORE %d +FLAGS (\Seen)`)},

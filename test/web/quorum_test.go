@@ -9,6 +9,9 @@ import (
 	"trivet/test/internal/harness"
 )
 
+// runsQuery matches the console's pages that read rows, which needs a majority unless they ask for a local read.
+var runsQuery = regexp.MustCompile(`^/sql/\w+(\?(sql|_table)=|/dashboard$)`)
+
 // Of three nodes two are dead: every page of the last one is still there and says that nothing can be changed; what would change
 // something says so too, and changes nothing.
 func TestPagesWithoutQuorum(t *testing.T) {
@@ -37,9 +40,16 @@ func TestPagesWithoutQuorum(t *testing.T) {
 	const said = "Nothing can be changed at the moment"
 	v.Until("/account", said) // readiness ends before the node gives its leader up
 	for _, at := range addresses {
-		if status, text, _ := v.Ask(at); status != before[at] || !strings.Contains(text, said) {
-			t.Errorf("%s: %d, before %d; says so: %t", at, status, before[at], strings.Contains(text, said))
+		want := before[at]
+		if runsQuery.MatchString(at) {
+			want = http.StatusServiceUnavailable
 		}
+		if status, text, _ := v.Ask(at); status != want || !strings.Contains(text, said) {
+			t.Errorf("%s: %d, want %d; says so: %t", at, status, want, strings.Contains(text, said))
+		}
+	}
+	if status, text, _ := v.Ask("/sql/shop?sql=SELECT+*+FROM+item&_consistency=local"); status != http.StatusOK {
+		t.Errorf("a local read: %d, want 200\n%s", status, text)
 	}
 	for path, form := range map[string][]string{
 		"/account/app-passwords": {"name", "Laptop", "scope", "", "current", password},
