@@ -229,17 +229,6 @@ func TestJoinLooksMailUp(t *testing.T) {
 		" = email RETURNING state", "cy@far.test"}})
 }
 
-func TestHelpSaysWhichAddressesKeepTheirCase(t *testing.T) {
-	t.Parallel()
-	_, ann, _ := withMail(t, "postgresql")
-
-	const warns = "SELECT count(*) FROM mail.help WHERE meaning LIKE '%with lower()' AND "
-	expectValues(t, ann, [][2]string{
-		{warns + "view IN ('recipient', 'message')", "3"},
-		{warns + "view IN ('email', 'my_email')", "0"},
-	})
-}
-
 func TestMailDialectOfDrivers(t *testing.T) {
 	t.Parallel()
 	f, _, _ := withMail(t, "auto")

@@ -6,7 +6,7 @@ import (
 )
 
 const utilityStatements = `SET search_path TO public
-	SET search_path = comment, public
+	SET search_path = pg_catalog, public
 	SET app.update = commit
 	SET LOCAL lock_timeout = 100
 	SET TIME ZONE 'UTC'
@@ -33,7 +33,8 @@ const utilityStatements = `SET search_path TO public
 	COMMIT
 	ROLLBACK`
 
-const postgreSQLUtilityStatements = `BEGIN
+const postgreSQLUtilityStatements = `SET search_path = comment, public
+	BEGIN
 	START TRANSACTION READ WRITE
 	LISTEN x
 	GRANT SELECT (a), INSERT ON comment TO GROUP x, current_user WITH GRANT OPTION GRANTED BY current_user
