@@ -50,6 +50,28 @@ func TestDefinitionsKeepTheirResults(t *testing.T) {
 	}
 }
 
+// These definitions have had the first corrections, and must not get the second with them.
+func TestMarkedDefinitionsKeepTheirResults(t *testing.T) {
+	t.Parallel()
+	conn := earlierDatabase(t, "marked")
+
+	const upsert = "INSERT INTO a VALUES ('a', 'a*') ON CONFLICT (regexp_replace(s, p, 'y', 'g')) DO NOTHING"
+	ask(t, conn, upsert+`; INSERT INTO b VALUES ('a', '{"1": 7}')`)
+	ask(t, conn, "ALTER TABLE a ADD n int CHECK (n > 0); ALTER TABLE b ADD n int CHECK (n > 0); CREATE INDEX ON a ((doc[1]))")
+
+	if got := ask(t, conn, upsert+"; INSERT INTO a VALUES ('aa', 'a*|b') ON CONFLICT DO NOTHING; SELECT string_agg(g, ' ') FROM a"); got != "x" {
+		t.Errorf("got the generated values %q, want x", got)
+	}
+	if got := ask(t, conn, "INSERT INTO a VALUES ('ba', 'a*') RETURNING g"); got != "xbx" {
+		t.Errorf("got the generated value %q, want xbx", got)
+	}
+
+	const check = "ALTER TABLE b ADD CHECK (doc[1] IS NULL AND s !~ '\\yzz\\y')"
+	if got := refusalOf(t, conn, check).Code; got != "23514" {
+		t.Errorf("a new check gives %q, want 23514", got)
+	}
+}
+
 // The check and the bounds accept a day of 2024, as in 0.3.0 and unlike in PostgreSQL.
 func TestCastOfADateToTextKeepsIndexesAndDefinitions(t *testing.T) {
 	t.Parallel()

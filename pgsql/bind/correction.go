@@ -10,14 +10,30 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// keepsEarlierResults reports whether stored rows depend on the uncorrected results of the expression that is
-// being bound. ON CONFLICT repeats such an expression. See package correction.
-func (b *binder) keepsEarlierResults() bool {
-	if b.namesIndex {
-		return !slices.ContainsFunc(b.changing.Dependents, func(o schema.Object) bool { return correction.IsMarked(o.SQL) })
+// corrections returns those that the expression which is being bound gets. They are not the newest if stored rows
+// depend on its results. ON CONFLICT repeats the expression of a unique index. See package correction.
+func (b *binder) corrections() (r correction.Round) {
+	switch {
+	case b.namesIndex:
+		for _, o := range b.changing.Dependents {
+			if strings.HasPrefix(o.SQL, "CREATE UNIQUE INDEX") {
+				r = max(r, correction.RoundOf(o.SQL))
+			}
+		}
+		return r
+	case b.inBounds:
+		return correction.None
+	case b.perRow:
+		return correction.RoundOf(b.tree.Source)
 	}
-	return b.inBounds || b.perRow && !correction.IsMarked(b.tree.Source)
+	return correction.Second
 }
+
+// keepsEarlierResults reports whether the expression that is being bound gets no correction.
+func (b *binder) keepsEarlierResults() bool { return b.corrections() == correction.None }
+
+// lacksSecondCorrections reports whether the expression that is being bound keeps the results of release 0.7.0.
+func (b *binder) lacksSecondCorrections() bool { return b.corrections() < correction.Second }
 
 // isNew reports whether the text is a statement or a new definition. A stored one is never refused for a form
 // that an earlier release has accepted.
@@ -37,7 +53,7 @@ func (b *binder) useExactWords(subject, pattern value, findsSeveral bool) {
 	prefix := pgfunc.ExactWords
 	switch text, isConstant := pattern.constant.(string); {
 	case isConstant && pgfunc.HasBoundary(text):
-	case findsSeveral && (!isConstant || pgfunc.MatchesEmpty(text)):
+	case findsSeveral && !b.lacksSecondCorrections() && (!isConstant || pgfunc.MatchesEmpty(text)):
 		prefix += pgfunc.EmptyMatches
 	case isConstant:
 		return

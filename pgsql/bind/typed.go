@@ -511,7 +511,7 @@ func (b exactTyping) subscript(n *syntax.Subscript) value {
 	x, index := b.expr(n.X), b.expr(n.Index)
 	if x.Is(types.JSONB) {
 		function := "jsonb_extract_path"
-		if index.IsInteger() && b.keepsEarlierResults() {
+		if index.IsInteger() && b.lacksSecondCorrections() {
 			function = "->"
 		} else if index.IsInteger() { // in an object, a number is a key
 			b.Wrap("CAST(", n.Index, " AS TEXT)")

@@ -34,10 +34,7 @@ func (c DomainCheck) On(value string) string {
 			w.Replace(syntax.Span{From: i, To: i + 1}, value)
 		}
 	}
-	if correction.IsMarked(c.Source) {
-		return correction.Mark(w.String())
-	}
-	return w.String()
+	return correction.RoundOf(c.Source).Mark(w.String())
 }
 
 // Note returns the note that stores the domain.

@@ -22,15 +22,20 @@ func (t *table) settleMarks() {
 	}
 }
 
-// settleMark removes a mark that makes no difference.
+// settleMark lowers a mark as far as that makes no difference.
 func (t *table) settleMark(source *string) {
-	if correction.IsMarked(*source) && !t.isCorrected(*source) {
-		*source = correction.Unmark(*source)
+	for r := range correction.RoundOf(*source) {
+		if lower := r.Mark(*source); !t.differ(lower, *source) {
+			*source = lower
+			return
+		}
 	}
 }
 
-// isCorrected reports whether the mark changes the translation of an expression.
-func (t *table) isCorrected(source string) bool {
-	marked := t.m.bindStored(correction.Mark(source), t.Table, types.Type{})
-	return marked.sql != t.m.bindStored(correction.Unmark(source), t.Table, types.Type{}).sql
+// isCorrected reports whether the newest mark would change the translation of an expression.
+func (t *table) isCorrected(source string) bool { return t.differ(source, correction.Mark(source)) }
+
+// differ reports whether two expressions have different translations.
+func (t *table) differ(a, b string) bool {
+	return t.m.bindStored(a, t.Table, types.Type{}).sql != t.m.bindStored(b, t.Table, types.Type{}).sql
 }

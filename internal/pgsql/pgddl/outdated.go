@@ -128,7 +128,7 @@ func (m *migration) outdatedDomain(d *schema.Domain) (all []Renewal) {
 	m.declare(t.appendColumn("value"), d.Base)
 
 	for _, c := range d.Checks {
-		if !correction.IsMarked(c.Source) && t.isCorrected(c.Source) {
+		if t.isCorrected(c.Source) {
 			all = append(all, Renewal{Object: "check " + c.Name + " of domain " + namespace.Label(d.Name),
 				SQL: renewCheck("DOMAIN", d.Name, c.Name, c.Source, c.NotValid)})
 		}
