@@ -84,6 +84,72 @@ func TestStoredTableWithSlipsKeepsItsRules(t *testing.T) {
 	}
 }
 
+func TestDumpRepairsStoredConditionsAndDefaults(t *testing.T) {
+	t.Parallel()
+	conn := defineAsEarlierRelease(t, startTrivetIn(t, "postgresql"),
+		`CREATE TABLE t (n int, quoted text DEFAULT "Open")`,
+		"CREATE FUNCTION f(n int DEFAULT 7::int (2)) RETURNS int RETURN n",
+		"CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW WHEN (NEW.n > 1 = true) EXECUTE FUNCTION suppress_redundant_updates_trigger()")
+
+	const insert = "INSERT INTO t (n) VALUES (f()) RETURNING concat_ws(' ', n, quoted)"
+	want := ask(t, conn, insert)
+	for _, query := range []string{
+		"SELECT pg_get_functiondef('f'::regproc)",
+		"SELECT 'DROP TRIGGER g ON t; ' || pg_get_triggerdef(oid) FROM pg_trigger",
+		`SELECT string_agg('ALTER TABLE t ALTER ' || column_name || ' SET DEFAULT ' || column_default, '; ')
+			FROM information_schema.columns WHERE table_name = 't'`,
+	} {
+		dump := ask(t, conn, query)
+		if got := refusalOf(t, conn, dump); got.Code != "" {
+			t.Errorf("%s: got %s, want it to load", dump, got.Message)
+		} else if got := ask(t, conn, dump+"; "+insert); got != want {
+			t.Errorf("%s: got %s, want %s", dump, got, want)
+		}
+	}
+}
+
+func TestStoredProcedureRunsItsBlockWithSlips(t *testing.T) {
+	t.Parallel()
+	conn := defineAsEarlierRelease(t, startTrivetIn(t, "postgresql"),
+		"CREATE TABLE t (n int)", "DO 'BEGIN INSERT INTO t SELECT count() + 1 FROM t; END'")
+	if got := ask(t, conn, "TABLE t"); got != "1" {
+		t.Errorf("got %s, want 1", got)
+	}
+}
+
+// PostgreSQL refuses such a condition, in which NEW had the old generated values.
+func TestStoredTriggerKeepsItsConditionOnAGeneratedColumn(t *testing.T) {
+	t.Parallel()
+	conn := defineAsEarlierRelease(t, startTrivetIn(t, "postgresql"),
+		"CREATE TABLE t (n int, g int GENERATED ALWAYS AS (2 * n) STORED, edits int DEFAULT 0); INSERT INTO t VALUES (1)",
+		"CREATE FUNCTION edit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.edits = NEW.edits + 1; RETURN NEW; END'",
+		"CREATE TRIGGER a BEFORE UPDATE ON t FOR EACH ROW WHEN (OLD.* IS DISTINCT FROM NEW.*) EXECUTE FUNCTION edit()")
+	if got := ask(t, conn, "UPDATE t SET n = 1 RETURNING edits"); got != "0" {
+		t.Errorf("without a change: got %s edits, want 0", got)
+	}
+
+	const named = "CREATE TRIGGER b BEFORE UPDATE ON t FOR EACH ROW WHEN (NEW.g > 0) EXECUTE FUNCTION edit()"
+	if got := refusalOf(t, conn, named).Code; got != "42P17" {
+		t.Errorf("a new condition gives %q, want 42P17", got)
+	}
+}
+
+func TestValidDefinitionsAreNoSlips(t *testing.T) {
+	t.Parallel()
+	conn := connect(t, startTrivetIn(t, "postgresql"))
+	ask(t, conn, "CREATE TABLE language (n int); CREATE TABLE schema (n int); CREATE SEQUENCE s; CREATE FUNCTION add(int, int) RETURNS int RETURN $1 + $2")
+
+	for _, sql := range []string{
+		"GRANT SELECT ON language TO reader", "REVOKE ALL ON schema, language FROM PUBLIC", "GRANT USAGE ON LANGUAGE sql TO reader",
+		"SELECT nextval('s'::regclass::oid)",
+		"CREATE AGGREGATE total(int) (SFUNC = add, STYPE = int, MINITCOND = -1)",
+	} {
+		if got := refusalOf(t, conn, sql); got.Code != "" {
+			t.Errorf("%s: got %s, want it to run", sql, got.Message)
+		}
+	}
+}
+
 func TestStoredFunctionsWithSlipsKeepTheirAnswers(t *testing.T) {
 	t.Parallel()
 	address := startTrivetIn(t, "postgresql")

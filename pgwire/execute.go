@@ -157,7 +157,7 @@ func (e *executor) attempt(stmt *statement, args []storage.SQLValue, out *result
 	case stmt.Call != nil:
 		return e.callRoutine(stmt, args, out)
 	case d != nil && d.Verb == "DO" && d.Routine:
-		return d.Verb, e.doBlock(stmt.tree)
+		return d.Verb, e.doBlock(stmt.tree, stmt.allowsSlips)
 	case d != nil:
 		return e.migrate(stmt, args)
 	case stmt.Analyzes != "":

@@ -66,7 +66,7 @@ func (p *procedure) call(f func(*plpgsql.Interpreter) error) (err error) {
 func (p *procedure) extend() { p.until = time.Now().Add(database.DefaultTransactionTime) }
 
 // doBlock runs DO [LANGUAGE plpgsql] body [LANGUAGE plpgsql].
-func (e *executor) doBlock(tree *syntax.Tree) (err error) {
+func (e *executor) doBlock(tree *syntax.Tree, allowsSlips bool) (err error) {
 	defer pgsql.Recover(&err)
 
 	c := &syntax.Cursor{Source: tree.Source, Tokens: tree.Tokens[:tree.Root.Extent().To],
@@ -74,7 +74,7 @@ func (e *executor) doBlock(tree *syntax.Tree) (err error) {
 	var body syntax.Token
 	for !c.Done() || body.Kind == syntax.End {
 		if !c.Accept("LANGUAGE") {
-			if body.Kind != syntax.End && c.Peek(0).Kind == syntax.String {
+			if body.Kind != syntax.End && c.Peek(0).Kind == syntax.String && !allowsSlips {
 				pgsql.Abort(e.session.refuseSlip("42601", "DO has several bodies", "write each in a DO of its own"))
 			}
 			body = c.Peek(0)
@@ -85,7 +85,7 @@ func (e *executor) doBlock(tree *syntax.Tree) (err error) {
 	}
 
 	e.refreshSchema()
-	err = e.interpret(func(in *plpgsql.Interpreter) error { return in.Do(body.Value()) })
+	err = e.interpret(func(in *plpgsql.Interpreter) error { return in.Do(body.Value(), allowsSlips) })
 	if failure, ok := err.(*pgsql.Error); ok {
 		return routine.InBody(failure, body)
 	}

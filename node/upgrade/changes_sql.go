@@ -108,6 +108,7 @@ func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) 
 		}
 		for _, g := range routine.Triggers(table) {
 			d.fails("trigger "+g.Name+" on "+o.Name, c.Beside(o.Name).Trigger(table, g))
+			d.nameChangedTrigger(s, table, g)
 		}
 	}
 

@@ -107,14 +107,14 @@ func (b *binder) checkConstant(n *syntax.Name) {
 	}
 }
 
-// checkSequenceCasts notes a slip if the name of a sequence is cast to a type that is neither regclass nor text.
+// checkSequenceCasts notes a slip if the name of a sequence is cast to a type other than regclass, oid and text.
 func (b *binder) checkSequenceCasts(n syntax.Node) {
 	c, ok := sqltree.Unparenthesized(n).(*syntax.Cast)
 	if !ok || uncast(c) == c {
 		return
 	}
 
-	if t := types.Named(c.Type.Name); !t.Is(types.RegClass) && !t.IsText() {
+	if t := types.Named(c.Type.Name); !t.Is(types.RegClass, types.ObjectID) && !t.IsText() {
 		b.slip(c.Type, "42704", fmt.Sprintf("type %.70q cannot name a sequence", c.Type.Name), "write regclass")
 	}
 	b.checkSequenceCasts(c.X)

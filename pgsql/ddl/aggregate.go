@@ -65,7 +65,8 @@ func (c routineChange) aggregateOption(r *routine.Routine, functions map[string]
 	case option == "parallel":
 		r.Parallel = c.OneOf("SAFE", "RESTRICTED", "UNSAFE")
 	case tuningOptions.Has(option):
-		if c.Peek(0).Kind == syntax.Symbol && !c.Peek(1).Is(",") && !c.Peek(1).Is(")") {
+		isSigned := c.SeesAny("-", "+") && c.Peek(1).Kind == syntax.Number
+		if c.Peek(0).Kind == syntax.Symbol && !isSigned && !c.Peek(1).Is(",") && !c.Peek(1).Is(")") {
 			c.refuseSlip("the option "+option+" has several values", "write one")
 		}
 		c.Until(",")

@@ -10,6 +10,7 @@ import (
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/plpgsql"
 	"trivet/internal/pgsql/routine"
+	"trivet/internal/pgsql/slip"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -151,9 +152,9 @@ func (c *catalog) addAggregate(self object, r *routine.Routine) {
 }
 
 func (c *catalog) addRoutine(r *routine.Routine) {
-	repaired := *r
-	repaired.Body = plpgsql.RepairedBody(r)
-	r = &repaired
+	body := plpgsql.RepairedBody(r)
+	r = r.WithSources(slip.RepairedSource)
+	r.Body = body
 
 	self := object{"pg_proc", c.find("function", r.Key())}
 	row := Row{"oid": self.oid, "proname": r.Name, "proowner": c.owner(),
@@ -270,6 +271,7 @@ var triggerBits = map[string]int{"ROW": 1, routine.Before: 2, "INSERT": 4, "DELE
 func (c *catalog) addFunctionTriggers(t *schema.Table, table int64) bool {
 	triggers, order := routine.Triggers(t), map[int]int{}
 	for _, g := range triggers {
+		g.When = slip.RepairedSource(g.When)
 		self := object{"pg_trigger", c.oid("trigger", t.Name+"."+g.Name)}
 		function := object{"pg_proc", c.find("function", syntax.Identifier(g.Function)+"()")}
 		kind, args, columns := triggerBits[g.Level()]+triggerBits[g.Timing], []byte{}, []int64(nil)

@@ -188,7 +188,7 @@ func (c *catalog) addDomains() {
 		row := Row{"typtype": "d", "typbasetype": parent, "typtypmod": modifier, "typnotnull": d.NotNull,
 			"typcollation": c.collation("", stored), "typinput": "domain_in"}
 		maps.Copy(row, sizes(stored))
-		if value := constant(c.path, d.Default, stored, base.SQL); value != "" {
+		if value := constant(c.path, repairedDefault(d.Default), stored, base.SQL); value != "" {
 			row["typdefault"], row["typdefaultbin"], row["domain_default"] = value, value, value
 			c.mention(self, value)
 		}

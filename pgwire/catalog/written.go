@@ -23,7 +23,16 @@ type asWritten struct{ asStored }
 
 // Default formats a constant as PostgreSQL does, because migration tools parse the text.
 func (p asWritten) Default(_ *schema.Table, c *schema.Column, typeName string) string {
-	return constant(p.schema.Path, slip.RepairedSource(c.Default), c.Type, typeName)
+	return constant(p.schema.Path, repairedDefault(c.Default), c.Type, typeName)
+}
+
+// repairedDefault returns a default without the slips that earlier releases have stored, such as a text in double
+// quotes.
+func repairedDefault(source string) string {
+	if tokens := syntax.Tokens(source); len(tokens) == 1 && tokens[0].Kind == syntax.Quoted {
+		return syntax.QuoteText(tokens[0].Value())
+	}
+	return slip.RepairedSource(source)
 }
 
 // constant returns an expression that is assigned to a type, in PostgreSQL's form if it is a

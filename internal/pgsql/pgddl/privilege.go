@@ -72,13 +72,14 @@ func readGranted(r *reader) {
 	switch {
 	case r.Accept("LARGE", "OBJECTS"):
 		return
+	case r.Peek(1).Is("."), r.Peek(1).Is(","), r.Peek(1).Is("TO"), r.Peek(1).Is("FROM"): // a table may be named like a class
 	case r.Accept("ALL"):
 		r.Keyword()
 		r.Expect("IN", "SCHEMA")
 	case r.schema.IsPostgreSQL() && r.Accept("SCHEMA"):
 		requireSchemas(r)
 		return
-	case !r.Peek(1).Is("."):
+	default:
 		for _, class := range objectClasses {
 			if r.Accept(strings.Fields(class)...) {
 				break
@@ -102,7 +103,7 @@ func requireSchemas(r *reader) {
 
 // skipObject reads the name or the number of an object, with the types of its arguments.
 func skipObject(r *reader) {
-	if r.SeesAny("TO", "FROM") {
+	if r.SeesAny("TO", "FROM", "TABLE", "ALL") {
 		r.Unexpected()
 	}
 	for r.skipTerm(); r.Accept("."); {

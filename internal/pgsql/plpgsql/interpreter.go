@@ -106,12 +106,15 @@ func unplaced(err error) error {
 }
 
 // Do runs the body of a DO block. The offset of a syntax error is that in the body.
-func (in *Interpreter) Do(body string) (err error) {
+// allowsSlips is set for a block within a routine of an earlier release.
+func (in *Interpreter) Do(body string, allowsSlips bool) (err error) {
 	defer pgsql.Recover(&err)
 	requireClosed(body)
 	p := parse(&routine.Routine{Name: "inline_code_block", Procedure: true, Returns: routine.Void,
-		Language: "plpgsql", Body: body, RefusesSlips: true})
-	p.refuseSlips()
+		Language: "plpgsql", Body: body, RefusesSlips: !allowsSlips})
+	if !allowsSlips {
+		p.refuseSlips()
+	}
 
 	f := in.enter(p.program)
 	defer f.leave()

@@ -61,7 +61,7 @@ func (in *Interpreter) table(name string) *table {
 		if g.When != "" {
 			compiled.when = &query{text: "SELECT " + routine.FromHome(s, g.When), scope: compiled.program.entry, ofTrigger: true}
 		}
-		if g.Row && found.Partitioning != nil && asksForPlace(r) {
+		if g.Row && found.Partitioning != nil && AsksForPlace(r) {
 			compiled.router = newRouter(s, found, compiled.program)
 		}
 		if g.Args != nil {
@@ -117,6 +117,9 @@ func (in *Interpreter) fire(e *event, timing string) bool {
 		case row == nil:
 			return false
 		case e.new != nil:
+			for _, i := range e.generated {
+				row[i] = e.new[i]
+			}
 			e.new = row
 		}
 	}
@@ -138,6 +141,14 @@ func (in *Interpreter) runTrigger(g *trigger, e *event) (row []any, ran bool) {
 	if g.when != nil && !f.holds(g.when) {
 		return nil, false
 	}
+
+	// Generated values are computed after the triggers. Only WHEN sees the old ones, as stored triggers expect.
+	if g.Timing == routine.Before && e.new != nil {
+		for _, i := range e.generated {
+			f.variables[f.implicit[0].slot].row[i] = nil
+		}
+	}
+
 	in.triggerDepth++
 	defer func() { in.triggerDepth-- }()
 	f.run()
@@ -261,12 +272,6 @@ func (s *Firing) begin(t *table, verb string, assigned []string) {
 
 // before runs the triggers before or instead of the change of a row.
 func (s *Firing) before(e *event) (passed bool) {
-	for _, i := range e.generated {
-		if e.new != nil { // they are computed after the triggers, so an UPDATE still has the old values
-			e.new[i] = nil
-		}
-	}
-
 	if !e.view {
 		passed = s.in.fire(e, routine.Before)
 	} else if passed = s.in.fire(e, routine.InsteadOf); passed {

@@ -23,8 +23,8 @@ func placeOf(s *schema.Schema, t *schema.Table) place {
 
 var placeVariables = syntax.NewKeywords("tg_table_name tg_relname tg_table_schema")
 
-// asksForPlace reports whether a function may use the name of its table.
-func asksForPlace(r *routine.Routine) bool {
+// AsksForPlace reports whether a function may use the name of its table.
+func AsksForPlace(r *routine.Routine) bool {
 	return slices.ContainsFunc(routine.NewCursor(r.Body).Tokens, func(t syntax.Token) bool { return placeVariables.Has(t.Value()) })
 }
 
