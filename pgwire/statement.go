@@ -249,7 +249,7 @@ func (e *executor) read(stmt *statement) (t *translation, err error) {
 
 	env := bind.Env{Schema: t.schema, Dialect: t.dialect, Zone: t.zone, Constants: e.session.constants,
 		System: e.catalog, Mail: e.mailViews(), MailDefault: t.mailDefault, AllowsSlips: stmt.allowsSlips}
-	if t.tree, err = env.WithAnyCopy(t.tree); err != nil {
+	if t.tree, err = env.ForMailViews(t.tree); err != nil {
 		return nil, err
 	}
 

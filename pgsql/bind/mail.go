@@ -13,11 +13,13 @@ import (
 
 // This file has the rules for comparing and matching the columns of the mail views.
 
-// WithAnyCopy returns a statement of a postgresql database after [mailquery.Views.Rewrite]. In other databases,
+// ForMailViews returns a statement of a postgresql database after [mailquery.Views.Rewrite]. In other databases,
 // storage rewrites the translation.
-func (env Env) WithAnyCopy(tree *syntax.Tree) (*syntax.Tree, error) {
-	if !tree.PostgreSQL || env.Mail == nil || env.Schema == nil || !mailquery.NamesMailbox(strings.ToLower(tree.Source)) ||
-		env.Schema.Path.Exists(mailview.Schema) { // a user's schema hides the views
+func (env Env) ForMailViews(tree *syntax.Tree) (*syntax.Tree, error) {
+	if !tree.PostgreSQL || env.Mail == nil || env.Schema == nil || env.Schema.Path.Exists(mailview.Schema) { // that hides the views
+		return tree, nil
+	}
+	if lower := strings.ToLower(tree.Source); !mailquery.NamesSchema(lower) && !(env.inMail() && mailquery.NamesMailbox(lower)) {
 		return tree, nil
 	}
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"trivet/internal/pgsql/mailquery"
-	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/textdate"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
@@ -19,49 +19,60 @@ import (
 type checkedSession struct {
 	SQLSession
 	inMail bool
+	dates  *atomic.Pointer[dateColumns] // of the database; nil in mail
 	// redefines is set if a translator creates stored views and triggers anew when it rewrites their table.
 	redefines bool
+	// rowsUnknown is set, for one call, if what the tables hold now says nothing about a statement.
+	rowsUnknown bool
 }
 
-var definitionVerbs = syntax.NewKeywords("CREATE ALTER")
+var (
+	definitionVerbs = syntax.NewKeywords("CREATE ALTER")
+	// convertingVerbs can turn a column's dates into numbers, before later statements of a list run.
+	convertingVerbs = syntax.NewKeywords("UPDATE ALTER DROP")
+)
 
-// concerns reports whether the first statement of sql may need a check. Most need none, and are not even scanned.
-func (s checkedSession) concerns(sql string) bool {
+// concerns reports whether the first statement of in may need a check. Most need none, and are not parsed.
+func (s checkedSession) concerns(in SQLStatement) bool {
 	const longScript = 4 << 10 // it comes again for each of its statements
+	sql := in.SQL
 	if len(sql) > longScript {
 		first, _ := syntax.Next(pgsql.SQLite, sql)
 		sql = first.Text
 	}
 
 	lower := strings.ToLower(sql)
-	return s.inMail || namesMailSchema(lower) || textdate.MayOccur(lower)
+	return s.inMail || mailquery.NamesSchema(lower) || textdate.MayOccur(lower) || mayMisread(in, sql)
 }
 
-// namesMailSchema reports whether SQL in lower case has the schema of the mail views before a dot.
-func namesMailSchema(sql string) bool {
-	for found := true; found; {
-		if _, sql, found = strings.Cut(sql, mailview.Schema); strings.HasPrefix(strings.TrimLeft(sql, "\"`] \t\r\n"), ".") {
-			return true
-		}
-	}
-	return false
-}
-
-// checked returns the SQL to run in place of sql. It reads only the first statement, and after an error returns the rest.
-func (s checkedSession) checked(sql string) (_, rest string, _ error) {
-	if !s.concerns(sql) {
+// checked returns the SQL to run in place of that of in. It reads only the first statement, and after an error returns
+// the rest.
+func (s checkedSession) checked(ctx context.Context, in SQLStatement) (_, rest string, _ error) {
+	sql := in.SQL
+	if !s.concerns(in) {
 		return sql, "", nil
 	}
 
 	first, rest := syntax.Next(pgsql.SQLite, sql)
-	if !s.redefines || !definitionVerbs.Has(first.Verb) {
-		if err := textdate.Check(first.Tokens()); err != nil {
-			return "", rest, database.Translated(err)
-		}
+	if s.redefines && definitionVerbs.Has(first.Verb) {
+		s.rowsUnknown = true
+	} else if err := textdate.Check(first.Tokens()); err != nil {
+		return "", rest, database.Translated(err)
 	}
 
-	if !s.inMail && !namesMailSchema(strings.ToLower(first.Text)) {
-		return sql, rest, nil
+	views := mailquery.Views{Columns: mailColumns, Bare: s.inMail, Argument: argumentsOf(in)}
+	if !s.inMail {
+		readsMail := mailquery.NamesSchema(strings.ToLower(first.Text))
+		if !readsMail && (s.rowsUnknown || !mayMisread(in, first.Text)) {
+			return sql, rest, nil
+		}
+
+		d := s.dateColumns(ctx)
+		s.rowsUnknown = s.rowsUnknown || !d.areUsedIn(first.Text)
+		if !readsMail && s.rowsUnknown {
+			return sql, rest, nil
+		}
+		views.Tables = s.tablesOf(ctx, d)
 	}
 
 	tree, err := parseSQLite(first)
@@ -69,7 +80,7 @@ func (s checkedSession) checked(sql string) (_, rest string, _ error) {
 		return sql, rest, nil
 	}
 
-	rewritten, err := mailquery.Views{Columns: mailColumns, Bare: s.inMail}.Rewrite(tree)
+	rewritten, err := views.Rewrite(tree)
 	if err != nil || rewritten == tree.Source {
 		return sql, rest, database.Translated(err)
 	}
@@ -99,13 +110,9 @@ func parseSQLite(s syntax.Statement) (*syntax.Tree, error) {
 	return tree, nil
 }
 
-func (s checkedSession) concernsAny(statements []SQLStatement) bool {
-	return slices.ContainsFunc(statements, func(in SQLStatement) bool { return s.concerns(in.SQL) })
-}
-
 // Describe implements [SQLSession].
 func (s checkedSession) Describe(ctx context.Context, sql string) (SQLDescription, error) {
-	sql, rest, err := s.checked(sql)
+	sql, rest, err := s.checked(ctx, SQLStatement{SQL: sql})
 	if err != nil {
 		return SQLDescription{Rest: rest}, err
 	}
@@ -114,7 +121,7 @@ func (s checkedSession) Describe(ctx context.Context, sql string) (SQLDescriptio
 
 // Run implements [SQLSession].
 func (s checkedSession) Run(ctx context.Context, in SQLStatement, sink SQLSink) (_ SQLOutcome, rest string, err error) {
-	if in.SQL, rest, err = s.checked(in.SQL); err != nil {
+	if in.SQL, rest, err = s.checked(ctx, in); err != nil {
 		s.Fail()
 		return SQLOutcome{}, rest, err
 	}
@@ -123,22 +130,23 @@ func (s checkedSession) Run(ctx context.Context, in SQLStatement, sink SQLSink) 
 
 // Transaction implements [SQLSession].
 func (s checkedSession) Transaction(ctx context.Context, statements []SQLStatement) (_ SQLResult, err error) {
-	if !s.concernsAny(statements) {
+	if !slices.ContainsFunc(statements, s.concerns) {
 		return s.SQLSession.Transaction(ctx, statements)
 	}
 
 	statements = slices.Clone(statements)
 	for i := range statements {
-		if statements[i].SQL, _, err = s.checked(statements[i].SQL); err != nil {
+		if statements[i].SQL, _, err = s.checked(ctx, statements[i]); err != nil {
 			return SQLResult{}, err
 		}
+		s.rowsUnknown = s.rowsUnknown || convertingVerbs.Has(syntax.Verb(statements[i].SQL))
 	}
 	return s.SQLSession.Transaction(ctx, statements)
 }
 
 // Each implements [SQLSession].
 func (s checkedSession) Each(ctx context.Context, statements []SQLStatement) ([]SQLResult, []error) {
-	if !s.concernsAny(statements) {
+	if !slices.ContainsFunc(statements, s.concerns) {
 		return s.SQLSession.Each(ctx, statements)
 	}
 
@@ -148,9 +156,10 @@ func (s checkedSession) Each(ctx context.Context, statements []SQLStatement) ([]
 	var accepted []SQLStatement
 	var places []int
 	for i, in := range statements {
-		if in.SQL, _, errs[i] = s.checked(in.SQL); errs[i] == nil {
+		if in.SQL, _, errs[i] = s.checked(ctx, in); errs[i] == nil {
 			accepted = append(accepted, in)
 			places = append(places, i)
+			s.rowsUnknown = s.rowsUnknown || convertingVerbs.Has(syntax.Verb(in.SQL))
 		}
 	}
 

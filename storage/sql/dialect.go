@@ -82,7 +82,12 @@ func (s *Store) inDialect(ctx context.Context, session SQLSession, user SQLUser,
 
 	user.Translated = user.Translated && declared == dialect.Auto
 	if declared != dialect.PostgreSQL {
-		session = checkedSession{session, name == MailDatabase, user.Translated || user.Untranslated && declared == dialect.Auto}
+		checked := checkedSession{SQLSession: session, inMail: name == MailDatabase,
+			redefines: user.Translated || user.Untranslated && declared == dialect.Auto}
+		if !checked.inMail {
+			checked.dates = &s.host(found.id).dates
+		}
+		session = checked
 	}
 
 	if s.translator != nil && !user.Untranslated && (user.Translated || declared == dialect.PostgreSQL) {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"zombiezen.com/go/sqlite"
 
@@ -41,6 +42,7 @@ type host struct {
 	*database.Database
 	store *Store
 	id    int64
+	dates atomic.Pointer[dateColumns] // see [checkedSession.dateColumns]
 
 	mu    sync.Mutex // protects the cached fields below
 	asOf  uint64     // their catalogue generation plus 1; 0: not loaded

@@ -262,10 +262,11 @@ func (e *execution) total(ctx context.Context) int64 {
 
 // facet lists a column's values, the most frequent first.
 type facet struct {
-	Column string
-	Values []facetValue
-	More   bool
-	Late   bool // they could not be counted in time
+	Column  string
+	Values  []facetValue
+	More    bool
+	Late    bool              // they could not be counted in time
+	Refusal *storage.SQLError // why they cannot be counted at all
 }
 
 type facetValue struct {
@@ -300,7 +301,10 @@ func (e *execution) facets(ctx context.Context, from *table) []facet {
 			values = append(values, row[0])
 		}))
 
-		f.Late = err != nil
+		if refusal, ok := errors.AsType[*storage.SQLError](err); ok && refusal.State == "0A000" {
+			f.Refusal = refusal
+		}
+		f.Late = err != nil && f.Refusal == nil
 		if from != nil && from.column(name) != nil {
 			names := e.names(ctx, from.column(name), values)
 			for i, v := range values {

@@ -114,9 +114,26 @@ func TestMailSpeaksPostgreSQL(t *testing.T) {
 	f.expectRows(entrance{"mail", "sqlite"}, count+"seen = 0", "4")
 	f.expectRows(entrance{"postgresql", ""}, "SELECT count(*) FROM mail.my_email WHERE subject LIKE 'Invoice%'", "1")
 
-	for path, sql := range map[string]string{"": "received > current_date - 30", "&dialect=sqlite": "received > date('now', '-30 days')"} {
-		if _, got := f.post("/db/query?db=mail"+path, `["`+count+sql+`"]`); !strings.Contains(got, "[[2]]") {
-			t.Errorf("rqlite's API, %s: got %s, want 2", sql, got)
+	for _, c := range [][2]string{ // as reporting tools ask
+		{`SELECT count(*) FROM pg_catalog.pg_class WHERE relname LIKE 'my\_email'`, "1"},
+		{`SELECT count(*) FROM information_schema.tables WHERE table_name LIKE 'my\_e%' AND table_schema NOT LIKE 'pg\_%'`, "1"},
+		{`SELECT count(*) FROM pg_namespace WHERE nspname LIKE 'pub%' AND nspname !~ '^pg_'`, "1"},
+	} {
+		f.expectRows(entrance{"mail", ""}, c[0], c[1])
+	}
+}
+
+func TestRqliteAsksMailInSQLite(t *testing.T) {
+	f := newMailFixture(t)
+	const sqlite = "SELECT count(*) FROM my_email WHERE seen = 0 AND received > date('now', '-30 days')"
+	for _, c := range [][3]string{
+		{"/db/query?db=mail", sqlite, "[[2]]"},
+		{"/db/request?db=mail", sqlite, `"count(*)"`},
+		{"/db/query?db=mail", "SELECT count(*) FROM my_email WHERE received > current_date - 30", "julianday"},
+		{"/db/query?db=mail.postgresql", "SELECT count(*) FROM my_email WHERE received > current_date - 30", "[[2]]"},
+	} {
+		if _, got := f.post(c[0], `["`+c[1]+`"]`); !strings.Contains(got, c[2]) {
+			t.Errorf("%s, %s: got %s, want %s", c[0], c[1], got, c[2])
 		}
 	}
 }
@@ -150,6 +167,7 @@ func TestAddressesCompareWithoutCase(t *testing.T) {
 			"lower(c.address) = lower(m.from_address)"} {
 			f.expectRows(e, "SELECT count(*) FROM customer c JOIN mail.message m ON "+on, "4")
 		}
+		f.expectRows(e, "SELECT count(*) FROM mail.email WHERE EXISTS (SELECT 1 FROM customer WHERE address = from_address)", "2")
 		f.expectRows(e, "SELECT count(*) FROM customer WHERE address IN (SELECT address FROM mail.recipient)", "1")
 		f.expectRows(e, "WITH w AS (SELECT from_address AS a FROM mail.email GROUP BY 1) SELECT count(*) FROM customer JOIN w ON address = a", "1")
 		f.expectRows(e, "SELECT count(*) FROM mail.recipient JOIN customer USING (address) WHERE kind = 'from'", "4")
@@ -158,6 +176,36 @@ func TestAddressesCompareWithoutCase(t *testing.T) {
 		f.expectRows(e, "SELECT count(*) FROM (SELECT * FROM mail.email) m JOIN customer c ON c.address = m.from_address", "2")
 	}
 	f.expectRows(entrance{"sqlite", ""}, "SELECT * FROM customer JOIN mail.recipient USING (address)", "error: join with ON")
+}
+
+func TestAddressesAreLookedUpInOwnIndex(t *testing.T) {
+	f := newMailFixture(t)
+	for _, e := range mailEntrances[3:] {
+		f.expectRows(e, "INSERT INTO customer VALUES ('cy@FAR.test', NULL)", "")
+		f.expectRows(e, "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2000) "+
+			"INSERT INTO customer SELECT 'c' || i || '@far.test', 'INBOX' FROM n", "")
+		explain := "EXPLAIN QUERY PLAN "
+		if e.database == "postgresql" {
+			explain = "EXPLAIN "
+		}
+
+		const count = "SELECT count(*) FROM mail.email m "
+		for _, c := range [][2]string{
+			{count + "LEFT JOIN customer c ON c.address = m.from_address", "6"},
+			{count + "LEFT JOIN customer c ON (m.from_address = c.address) AND c.folder <> ''", "4"},
+			{count + "WHERE NOT EXISTS (SELECT 1 FROM customer c WHERE c.address = m.from_address)", "2"},
+			{count + "WHERE (SELECT count(*) FROM customer AS c WHERE address = from_address) = 2", "2"},
+			{count + "LEFT JOIN customer c ON c.address = m.from_address WHERE m.mailbox = 'Clients' OR c.folder = 'none'", "5"},
+			{count + "LEFT JOIN customer c ON c.address = lower(m.from_address) AND c.folder = 'none'", "4"},
+		} {
+			f.expectRows(e, c[0], c[1])
+			body, _ := json.Marshal(map[string]any{"database": "in_" + e.database, "sql": explain + c[0]})
+			_, plan := f.post("/api/v1/sql", string(body))
+			if !strings.Contains(plan, "SEARCH c USING") || strings.Contains(plan, "SCAN spellings") {
+				t.Errorf("%s, %s: got the plan %s, want lookups", e.database, c[0], plan)
+			}
+		}
+	}
 }
 
 func TestMailboxFindsAnyCopy(t *testing.T) {
@@ -183,6 +231,10 @@ func TestMailboxFindsAnyCopy(t *testing.T) {
 			{"SELECT count(*) FROM mail.body b JOIN mail.email m ON m.mailbox = b.mailbox AND m.uid = b.uid", "4"},
 			{"SELECT count(*) FROM (SELECT DISTINCT * FROM mail.email) e", "4"},
 			{"SELECT count(*) FROM mail.message GROUP BY mailbox ORDER BY mailbox LIMIT 1", "3"},
+			{count + "mailbox = 'Clients' AND (subject = 'Übersicht' OR from_address = 'ed@far.test')", "2"},
+			{count + "coalesce(mailbox, '') = 'Clients'", "3"},
+			{"SELECT coalesce(mailbox, 'none') FROM mail.email WHERE subject = 'Übersicht'", `"INBOX"`},
+			{"SELECT count(*) FROM mail.email GROUP BY coalesce(mailbox, 'none')", refused},
 			{"SELECT mailbox, count(*) FROM mail.my_email GROUP BY mailbox", refused},
 			{"SELECT lower(mailbox), count(*) FROM mail.my_email GROUP BY 1", refused},
 			{"SELECT mailbox AS box, count(*) FROM mail.my_email GROUP BY box", refused},
@@ -205,6 +257,8 @@ func TestMailboxFindsAnyCopy(t *testing.T) {
 		}
 	}
 	f.expectRows(entrance{"mail", ""}, count+"mailbox = ANY ($1)", "3", "{Clients}")
+	f.expectRows(entrance{"mail", ""}, "SELECT json_build_array(mailbox)::text FROM email WHERE subject = 'Übersicht'", `"[\"INBOX\"]"`)
+	f.expectRows(entrance{"mail", "sqlite"}, "SELECT json_object('in', mailbox) FROM email WHERE subject = 'Übersicht'", `"{\"in\":\"INBOX\"}"`)
 
 	for _, e := range mailEntrances[3:] {
 		f.expectRows(e, "SELECT count(*) FROM customer c JOIN mail.email m ON m.mailbox = c.folder", "6")
@@ -226,6 +280,9 @@ func TestSQLiteRefusesArithmeticOnDates(t *testing.T) {
 		}
 		f.expectRows(e, "SELECT count(*) FROM mail.email WHERE received >= '2026'", "error: '2026-01-31'")
 		f.expectRows(e, "SELECT count(*) FROM mail.email WHERE received > date('now', '-30 days')", "2")
+		f.expectRows(e, "SELECT count(*) FROM mail.email WHERE received >= ?", "error: '2026-01-31'", "2026")
+		f.expectRows(e, "SELECT count(*) FROM mail.email WHERE received >= 2000 || '-01-01' AND received < 'infinity'", "4")
+		f.expectRows(e, `SELECT '{"2026-01-31": 2}' ->> '2026-01-31' * 3`, "6")
 		f.expectRows(e, "SELECT sent - 1 FROM (SELECT count(*) AS sent FROM mail.email)", "3")
 	}
 
@@ -245,6 +302,70 @@ func TestSQLiteRefusesArithmeticOnDates(t *testing.T) {
 	if !strings.Contains(got, "julianday") || !strings.Contains(got, `"rows_affected":1`) {
 		t.Errorf("rqlite's API: got %s, want a refusal and one deleted row", got)
 	}
+}
+
+func TestSQLiteRefusesArithmeticOnOwnDates(t *testing.T) {
+	f := newMailFixture(t)
+	const count, arithmetic, comparison = "SELECT count(*) FROM invoice i WHERE ", "error: julianday", "error: '2026-01-31'"
+	for _, e := range []entrance{{"auto", ""}, {"sqlite", ""}} {
+		f.expectRows(e, "SELECT count(*) + 1 FROM customer WHERE folder <> ''", "3") // before the schema changes
+		f.expectRows(e, "CREATE TABLE invoice (id integer, due DATE, Paid TIMESTAMP, written TEXT, seconds TIMESTAMP, day DATE, mixed DATE)", "")
+		f.expectRows(e, "INSERT INTO invoice VALUES (1, '2026-03-01', NULL, '2026-02-01', 1772323200, 2461100.5, '2026-03-01'), "+
+			"(2, '2025-12-31', '2026-01-02 10:00:00', '2025-12-01', 1767139200, 2461040.5, 1767139200)", "")
+
+		for _, c := range [][2]string{
+			{"SELECT due - 30 FROM invoice", arithmetic},
+			{count + `7 + i."paid" > due`, arithmetic},
+			{"SELECT max(due) - min(due) FROM invoice", arithmetic},
+			{"SELECT written + 1 FROM invoice", arithmetic},
+			{"WITH w AS (SELECT due AS d FROM invoice) SELECT (d) - 1 FROM w", arithmetic},
+			{"SELECT (SELECT max(due) FROM invoice) - 1", arithmetic},
+			{"SELECT due - 1 FROM mail.me, invoice", arithmetic},
+			{"UPDATE invoice SET due = due + 30", arithmetic},
+			{"CREATE VIEW soon AS SELECT due - 7 FROM invoice", arithmetic},
+			{"SELECT CAST(paid AS date) FROM invoice", "error: date(x)"},
+			{count + "due >= '2026'", comparison},
+			{count + "due BETWEEN 2025 AND 2026", comparison},
+			{count + "paid > 1767225600", comparison},
+			{count + "due = '31.12.2025'", comparison},
+			{"DELETE FROM invoice WHERE due > 2026-01-01", comparison},
+
+			{count + "due >= '2026-01-01' AND due >= '2026-03' AND due >= 2026 || '-01-01' AND due < 'infinity'", "1"},
+			{count + "written >= '2026'", "1"},
+			{count + "seconds - 3600 > 1767225600", "1"},
+			{count + "day > '2461100' AND day + 1 > 2461101", "1"},
+			{"SELECT iif(typeof(due) = 'integer', due - 1, due) FROM invoice WHERE id = 1", `"2026-03-01"`},
+			{count + "mixed - 1 > 2026", "1"},
+			{count + "seconds < strftime('%s', 'now') - 3600 AND seconds < unixepoch() - 1 AND unixepoch(due) - seconds = 0", "2"},
+			{count + "strftime('%Y', due) - 1 = 2025 AND id + 1 = 2", "1"},
+			{"SELECT julianday(due) - julianday(written) FROM invoice WHERE id = 1", "28"},
+			{"SELECT max(seconds) - coalesce(min(seconds), 0), (SELECT +max(seconds) FROM invoice) - 1 FROM invoice", "5184000,1772323199"},
+			{"SELECT due - 1 FROM (SELECT count(due) AS due FROM invoice)", "1"},
+			{"WITH invoice AS (SELECT 5 AS due) SELECT due - 1 FROM invoice", "4"},
+		} {
+			f.expectRows(e, c[0], c[1])
+		}
+		f.expectRows(e, count+"due >= ?", comparison, "2026")
+		f.expectRows(e, count+"id < ? AND due >= ?", "1", 2026, "2026-01-01")
+		f.expectRows(e, count+"id < ?1 OR due = ?1", "2", 2026)
+
+		for _, c := range [][3]string{{"due", "&transaction", "20513"}, {"written", "", "20485"}} {
+			f.post("/db/execute?db=in_"+e.database+c[1],
+				fmt.Sprintf(`["UPDATE invoice SET %s = unixepoch(%[1]s)", "UPDATE invoice SET %[1]s = %[1]s / 86400"]`, c[0]))
+			f.expectRows(e, "SELECT "+c[0]+" + 0 FROM invoice WHERE id = 1", c[2])
+		}
+	}
+}
+
+func TestConsoleExplainsFacetOfMailbox(t *testing.T) {
+	c := newConsoleFixture(t)
+	addMail(t, c.store)
+	ann := c.as("ann")
+	const query = "SELECT * FROM my_email"
+
+	ann.has(ann.get("/sql/mail", http.StatusOK, "sql", query, "_facet", "mailbox"), "use the view message")
+	ann.has(ann.get("/sql/mail", http.StatusOK, "sql", query, "_has.mailbox", "=Clients"), "Übersicht")
+	ann.has(ann.get("/sql/mail", http.StatusOK, "sql", query, "_has.mailbox", "clie"), "Übersicht")
 }
 
 func TestSavedMailQueryKeepsItsAnswer(t *testing.T) {

@@ -2,7 +2,6 @@ package sql
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +14,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/base/plaintext"
+	"trivet/internal/pgsql/dialect"
 	"trivet/internal/storage/question"
 	"trivet/storage"
 )
@@ -299,8 +299,11 @@ func (s *Server) open(r *http.Request, user caller, name string, consistency sto
 	}
 
 	var err error
-	if name, user.MailDialect, err = question.Resolve(name, cmp.Or(user.MailDialect, r.URL.Query().Get("dialect"))); err != nil {
+	if name, user.MailDialect, err = question.Resolve(name, user.MailDialect); err != nil {
 		return nil, err
+	}
+	if user.MailDialect == "" && strings.HasPrefix(r.URL.Path, "/db/") { // rqlite's clients write SQLite's SQL
+		user.MailDialect = dialect.SQLite
 	}
 	if err := user.watch.RequireDatabase(r.Context(), user.SQLUser, name); err != nil {
 		return nil, err

@@ -10,9 +10,10 @@ import (
 var (
 	comparisons = syntax.NewKeywords("= == <> != < <= > >= IS")
 	matches     = syntax.NewKeywords("LIKE ILIKE GLOB SIMILAR ~ ~* ~~ ~~*")
-	// textFunctions compute a text from one row.
+	// textFunctions compute a text or JSON from one row.
 	textFunctions = syntax.NewKeywords(`lower upper pg_lower pg_upper trim btrim ltrim rtrim substr substring left right replace
-		split_part concat format printf`)
+		split_part concat concat_ws format printf initcap quote nullif json_object json_array json_build_object json_build_array
+		jsonb_build_object jsonb_build_array`)
 )
 
 // condition examines a condition of WHERE, ON or HAVING. reachesViews says that SQLite tells the tables of its conjuncts.
@@ -24,7 +25,7 @@ func (r *rewriter) condition(n syntax.Node, s *scope, reachesViews bool) {
 		r.condition(both.Y, s, reachesViews)
 	} else if t, ok := r.testOf(n); ok {
 		t.reachesViews = reachesViews
-		r.test(t, s)
+		r.lookUpSpellings(t, r.test(t, s), s)
 	} else {
 		r.use(n, s)
 	}
@@ -117,7 +118,7 @@ func textOf(operands ...value) (v value) {
 func (r *rewriter) subquery(n *syntax.Subquery, s *scope) value {
 	var fields []value
 	for _, c := range r.query(n.Query, s) {
-		fields = append(fields, value{kind: c.kind})
+		fields = append(fields, c.passedOn())
 	}
 
 	if n.Keyword == "EXISTS" {
@@ -130,7 +131,7 @@ func (r *rewriter) unary(n *syntax.Unary, s *scope) value {
 	x := r.expr(n.X, s)
 	switch n.Op {
 	case "+":
-		return value{kind: x.kind}
+		return x.passedOn()
 	case "-":
 		r.checkArithmetic(n.X, x)
 	case "ISNULL":
@@ -164,10 +165,18 @@ func (r *rewriter) call(n *syntax.Call, s *scope) value {
 		return textOf(r.exprs(n.Args, s)...)
 	}
 
+	if textdate.Choosers.Has(n.Name.Name) && len(n.Args) > 1 { // so it is no aggregate
+		args := r.exprs(n.Args, s)
+		if text := textOf(args...); text.seesOneMailbox() {
+			return text
+		}
+		return args[0].passedOn()
+	}
+
 	var result value
-	for i, arg := range n.Args {
-		if v := r.use(arg, s); i == 0 && textdate.Choosers.Has(n.Name.Name) {
-			result.kind = v.kind
+	for _, arg := range n.Args {
+		if v := r.use(arg, s); textdate.Choosers.Has(n.Name.Name) {
+			result = v.passedOn()
 		}
 	}
 	return result
@@ -201,7 +210,8 @@ func (r *rewriter) testOf(n syntax.Node) (t test, ok bool) {
 
 func (t test) isEquality() bool { return t.op == "=" || t.op == "==" || t.op == "IS" }
 
-func (r *rewriter) test(t test, s *scope) {
+// test examines a test, and returns its operands.
+func (r *rewriter) test(t test, s *scope) []value {
 	values := r.exprs(t.operands, s)
 	if !r.tree.PostgreSQL {
 		r.ignoreCase(t, values)
@@ -210,4 +220,5 @@ func (r *rewriter) test(t test, s *scope) {
 	if slices.ContainsFunc(values, value.seesOneMailbox) {
 		r.testAnyCopy(t, values)
 	}
+	return values
 }

@@ -4,20 +4,25 @@
 // hold it. A test of that column must hold for any copy, and what would see only the one is refused.
 //
 // In SQLite's SQL, the package also makes addresses compare without case, and refuses to take a time for a number.
-// In PostgreSQL's, the types see to both.
+// That also holds for the dates in a user's tables. In PostgreSQL's, the types see to both.
 package mailquery
 
 import (
 	"strings"
 
+	"trivet/internal/pgsql/mailview"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
 
-// Column describes a column of a mail view.
+// Column describes a column of a mail view or of a user's table.
 type Column struct {
 	Name   string
 	IsTime bool
+	// HoldsDates, if set, decides whether a user's column with IsTime has dates as text. It is asked only before a refusal.
+	HoldsDates func() bool
+	// IsText says that the column converts a number to text, so that it compares well with a year.
+	IsText bool
 }
 
 // Views says how a statement names the mail views.
@@ -26,11 +31,25 @@ type Views struct {
 	Columns func(view string) []Column
 	// Bare is set in the database mail, where a view needs no schema.
 	Bare bool
+	// Tables, if set, returns the columns of a user's table, or nil.
+	Tables func(name string) []Column
+	// Argument, if set, returns the value of a parameter by its text and its number, or nil.
+	Argument func(text string, number int) any
 }
 
 // NamesMailbox reports whether SQL in lower case can use the column mailbox of my_email or email.
 func NamesMailbox(sql string) bool {
 	return strings.Contains(sql, "email") && (strings.Contains(sql, "mailbox") || strings.Contains(sql, "group"))
+}
+
+// NamesSchema reports whether SQL in lower case has the schema of the mail views before a dot.
+func NamesSchema(sql string) bool {
+	for found := true; found; {
+		if _, sql, found = strings.Cut(sql, mailview.Schema); strings.HasPrefix(strings.TrimLeft(sql, "\"`] \t\r\n"), ".") {
+			return true
+		}
+	}
+	return false
 }
 
 // Rewrite returns the SQL to run in place of a statement, which is mostly its source.

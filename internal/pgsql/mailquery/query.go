@@ -188,7 +188,12 @@ func (r *rewriter) source(n *syntax.Source, s *scope) *relation {
 	t := &relation{open: true}
 	switch table := n.Table.(type) {
 	case *syntax.Name:
-		t = r.table(table, s)
+		if t = r.table(table, s); t.isOwn && n.Columns == nil {
+			t.from = r.tree.Text(table)
+			if n.Alias != nil {
+				t.from += " AS " + r.tree.Text(n.Alias)
+			}
+		}
 	case *syntax.Call:
 		r.call(table, s)
 		t = r.table(table.Name, s)
@@ -202,7 +207,7 @@ func (r *rewriter) source(n *syntax.Source, s *scope) *relation {
 	if n.Alias != nil {
 		t.name = n.Alias.Name
 	}
-	t.columns = renamed(t.columns, n.Columns)
+	t.columns, t.optional = renamed(t.columns, n.Columns), n.Left
 	return t
 }
 
@@ -213,7 +218,7 @@ func (r *rewriter) change(n *syntax.Change, outer *scope) []column {
 		r.query(n.Rows, with)
 	}
 
-	target := &relation{name: n.Table.Name, open: true}
+	target := r.table(n.Table, nil)
 	if n.Alias != nil {
 		target.name = n.Alias.Name
 	}

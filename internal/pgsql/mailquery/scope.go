@@ -31,7 +31,16 @@ type value struct {
 	in   *relation
 
 	fields []value // of a row, or of a subquery with several columns
+
+	holdsDates func() bool // see [Column.HoldsDates]
+	converts   bool        // it is a column of times that takes '2026' for a number
 }
+
+// passedOn returns the value of an expression that gives v unchanged, but is no column.
+func (v value) passedOn() value { return value{kind: v.kind, holdsDates: v.holdsDates} }
+
+// isDate reports whether the value is a date in text. That may take a query.
+func (v value) isDate() bool { return v.kind == moment && (v.holdsDates == nil || v.holdsDates()) }
 
 // isViewColumn reports whether the value is a column of a mail view in its own FROM.
 func (v value) isViewColumn() bool { return v.source != "" && v.in == v.view }
@@ -47,6 +56,10 @@ type relation struct {
 	columns  []column
 	open     bool // it has further columns, as a user's table does
 	filtered bool // the view itself evaluates a test of its mailbox
+
+	isOwn    bool   // it is a user's table or view
+	from     string // the SQL that names such a one in FROM
+	optional bool   // it is on the right of a LEFT JOIN
 }
 
 // qualified returns the SQL for a column.
@@ -92,7 +105,7 @@ func (r *rewriter) lookUp(n *syntax.Name, s *scope) value {
 		switch {
 		case found && mayBeHidden && v.kind == oneMailbox:
 			r.refuse(n, errUnqualified)
-		case found && mayBeHidden:
+		case found && mayBeHidden && (!r.tree.PostgreSQL || v.kind != address): // in PostgreSQL's SQL, the kind address changes no answer
 			return value{}
 		case found:
 			return v
@@ -142,11 +155,27 @@ func (r *rewriter) table(n *syntax.Name, s *scope) *relation {
 	t := &relation{name: n.Name}
 	if r.Bare || strings.EqualFold(n.Qualifier, mailview.Schema) {
 		for _, c := range r.Columns(name) {
-			t.columns = append(t.columns, column{c.Name, value{kind: kindOf(name, c), view: t, source: c.Name}})
+			t.columns = append(t.columns, column{c.Name, value{kind: kindOf(name, c), view: t, source: c.Name, converts: c.IsTime}})
 		}
+	}
+
+	t.isOwn = t.columns == nil
+	if t.isOwn && r.Tables != nil && (n.Qualifier == "" || strings.EqualFold(n.Qualifier, "main")) {
+		t.columns = ownColumns(r.Tables(name))
 	}
 	t.open = t.columns == nil
 	return t
+}
+
+func ownColumns(all []Column) (columns []column) {
+	for _, c := range all {
+		var v value
+		if c.IsTime {
+			v = value{kind: moment, holdsDates: c.HoldsDates, converts: !c.IsText}
+		}
+		columns = append(columns, column{c.Name, v})
+	}
+	return columns
 }
 
 func kindOf(view string, c Column) kind {

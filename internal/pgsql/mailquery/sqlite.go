@@ -1,12 +1,9 @@
 package mailquery
 
 import (
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
-	"trivet/internal/base/lazyregexp"
 	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/textdate"
 	"trivet/pgsql"
@@ -106,39 +103,43 @@ func (r *rewriter) joinOn(n *syntax.Source, s *scope, first int) {
 }
 
 func (r *rewriter) checkArithmetic(n syntax.Node, v value) {
-	if !r.tree.PostgreSQL && v.kind == moment {
+	if !r.tree.PostgreSQL && v.isDate() {
 		r.refuse(n, textdate.ErrArithmetic(r.tree.Text(n)))
 	}
 }
 
 func (r *rewriter) checkCast(n *syntax.Cast, v value) {
-	if !r.tree.PostgreSQL && v.kind == moment && textdate.Types.Has(n.Type.Name) {
+	if !r.tree.PostgreSQL && textdate.Types.Has(n.Type.Name) && v.isDate() {
 		r.refuse(n, textdate.ErrCast(r.tree.Text(n.X)))
 	}
 }
 
-// otherDate matches a date that does not sort like those of the views.
-var otherDate = lazyregexp.New(`^(\d\d?[./-]\d\d?[./-]\d{2,4}|\d{4}([./]\d\d?[./]\d\d?|-\d-\d\d?|-\d\d-\d))( .*)?$`)
-
-// firstYear is the lowest number that may be meant as a year or a time.
-const firstYear = 1900
-
-// checkTimes refuses to compare a time with a constant that is no time. Even '2026' becomes a number, which sorts
-// before every time.
+// checkTimes refuses to compare a column of times with a constant that is no time.
 func (r *rewriter) checkTimes(t test, values []value) {
-	if !comparisons.Has(t.op) || !slices.ContainsFunc(values, func(v value) bool { return v.kind == moment && v.source != "" }) {
+	i := slices.IndexFunc(values, func(v value) bool { return v.converts })
+	if i < 0 || !comparisons.Has(t.op) {
 		return
 	}
 
 	for _, operand := range t.operands {
-		first := r.tree.Tokens[operand.Extent().From] // as in 2026-01-31 without quotes
-		if _, whole := operand.(*syntax.Literal); !whole && first.Kind != syntax.Number {
-			continue
-		}
-
-		if number, _ := strconv.ParseFloat(first.Value(), 64); number >= firstYear || otherDate.MatchString(first.Value()) {
-			r.refuse(operand, &pgsql.Error{State: textdate.State, Hint: "write a date as '2026-01-31'",
-				Message: fmt.Sprintf("SQLite's dialect does not read %.30s as a date", r.tree.Text(operand))})
+		if shown, misread := r.misread(operand, t); misread && values[i].isDate() {
+			r.refuse(operand, textdate.ErrComparison(shown))
 		}
 	}
+}
+
+// misread reports whether [textdate.IsMisread] holds for an operand of a test, and returns how an error shows it.
+func (r *rewriter) misread(operand syntax.Node, t test) (shown any, _ bool) {
+	first := r.tree.Tokens[operand.Extent().From]
+	switch n := operand.(type) {
+	case *syntax.Literal:
+		return first.Text, textdate.IsMisread(first.Value())
+	case *syntax.Binary: // as 2026-01-31 without quotes
+		return r.tree.Text(n), n.Op != "||" && first.Kind == syntax.Number && textdate.IsMisread(first.Text)
+	case *syntax.Param:
+		if r.Argument != nil && textdate.Orderings.Has(t.op) { // a search form may try its text on each column
+			shown = r.Argument(first.Text, n.Number)
+		}
+	}
+	return shown, textdate.IsMisread(shown)
 }

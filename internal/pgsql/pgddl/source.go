@@ -55,7 +55,7 @@ func (m *migration) bind(source string, temporary bool, f func(bind.Parts, *synt
 			b.tree.Source = source
 		}
 
-		b.tree = pgsql.Must(env.WithAnyCopy(b.tree))
+		b.tree = pgsql.Must(env.ForMailViews(b.tree))
 		parts := bind.NewParts(b.tree, env)
 		b.sql = parts.Text(f(parts, b.tree))
 		b.references = parts.References()

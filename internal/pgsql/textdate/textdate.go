@@ -27,6 +27,9 @@ func IsDate(value any) bool {
 // Operators are those of arithmetic.
 var Operators = syntax.NewKeywords("+ - * / %")
 
+// Tighter are the operators that bind more tightly than those of arithmetic.
+var Tighter = syntax.NewKeywords("|| -> ->>")
+
 // ErrArithmetic returns the refusal of arithmetic on a date.
 func ErrArithmetic(date string) error {
 	return &pgsql.Error{State: State,
@@ -89,7 +92,7 @@ func Check(tokens []syntax.Token) error {
 	for from := range tokens {
 		to := s.endOfDate(from, 0)
 		before, after := s.at(from-1), s.at(to)
-		if to == 0 || before.Is("||") || after.Is("||") { // that binds more tightly
+		if to == 0 || Tighter.Has(before.Text) || Tighter.Has(after.Text) {
 			continue
 		}
 
