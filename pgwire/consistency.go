@@ -26,18 +26,19 @@ func (s *session) setConsistency(value string) error {
 	sql.SetAbortOnError()
 	s.sql.Close()
 	s.sql = sql
+	s.consistency = value
 	s.executor.drawn = sequenceValue{}
 	return nil
 }
 
-// resetConsistency returns to the consistency of the connection's start. Otherwise a pool would hand the next
-// client a connection that still reads locally. The caller resets the setting.
-func (s *session) resetConsistency() error {
-	initial := s.initialSettings[consistencySetting]
-	if s.settings[consistencySetting] == initial {
+// followConsistency gives s.sql the consistency of the settings, after RESET has changed them. Otherwise a pool would
+// hand the next client a connection that still reads locally. An open transaction keeps its own.
+func (s *session) followConsistency() error {
+	value := s.settings[consistencySetting]
+	if value == s.consistency || s.sql.Status() != database.TxIdle {
 		return nil
 	}
-	return s.setConsistency(initial)
+	return s.setConsistency(value)
 }
 
 // setsConsistency reports whether the statement is a SET of [consistencySetting].

@@ -358,6 +358,7 @@ func (s *session) establish(ctx context.Context) error {
 	}
 	s.openZone()
 	s.initialSettings = maps.Clone(s.settings)
+	s.consistency = s.settings[consistencySetting]
 	return nil
 }
 

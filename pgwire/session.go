@@ -48,6 +48,7 @@ type session struct {
 	owns            bool   // the user is known to own the database
 	readsMail       bool   // fixed at the start, so that no script can change it
 	sql             storage.SQLSession
+	consistency     string            // the setting with which sql was opened
 	settings        map[string]string // by SET and the StartupMessage, lower case
 	initialSettings map[string]string // the settings from the StartupMessage
 	outerSettings   map[string]string // the settings to restore after SET LOCAL, or nil
@@ -392,6 +393,9 @@ func (s *session) cleanUpTransaction() {
 // sendReady sends ReadyForQuery.
 func (s *session) sendReady() error {
 	s.cleanUpTransaction()
+	if err := s.followConsistency(); err != nil {
+		return err
+	}
 	s.announce()
 
 	status := byte(s.sql.Status())

@@ -31,16 +31,10 @@ func (s *session) reset(tokens []syntax.Token) error {
 		return name == named || all && !(s.databaseIsPostgreSQL() && keptByResetAll.Has(name))
 	}
 
-	if selected(consistencySetting) {
-		if err := s.resetConsistency(); err != nil {
-			return err
-		}
-	}
-
 	s.settings = s.withDefault(s.settings, selected)
 	s.outerSettings = s.withDefault(s.outerSettings, selected)
 	s.settingsChanged = true
-	return nil
+	return s.followConsistency()
 }
 
 // defaults holds the settings that clients read without having set them.

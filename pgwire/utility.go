@@ -95,10 +95,6 @@ func (s *session) discard(ctx context.Context, tokens []syntax.Token) (tag strin
 		return "", pgsql.Errorf("42601", "write DISCARD ALL, PLANS, SEQUENCES or TEMP")
 	}
 
-	if err := s.resetConsistency(); err != nil {
-		return "", err
-	}
-
 	clear(s.statements)
 	s.closePortals()
 	s.dropCursors(true)
@@ -106,6 +102,9 @@ func (s *session) discard(ctx context.Context, tokens []syntax.Token) (tag strin
 	s.settingsChanged = true
 	s.listener.channels = nil
 	s.executor.unlock(true, false)
+	if err := s.followConsistency(); err != nil {
+		return "", err
+	}
 
 	if s.sql.Status() == database.TxIdle {
 		s.executor.keys = foreignKeys{}

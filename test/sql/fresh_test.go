@@ -232,6 +232,11 @@ func TestReadWithoutMajorityFailsUnlessItIsLocal(t *testing.T) {
 			{"SET trivet.consistency = local; " + query, "[0]"},
 			{"DISCARD ALL", "DISCARD ALL"},
 			{query, "error 57P03"},
+			{"SET trivet.consistency = session", "SET"},
+			{"SELECT 0; RESET ALL", "[0]"}, // as the pool of asyncpg resets a connection
+			{query, "error 57P03"},
+			{"SET LOCAL trivet.consistency = session", "SET"},
+			{query, "error 57P03"},
 		} {
 			if got := resultOf(s.PgConn, step[0]); got != step[1] {
 				t.Errorf("%s: %s: got %q, want %q", database, step[0], got, step[1])
