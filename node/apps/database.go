@@ -39,8 +39,12 @@ func (e *environment) prepareDB(ctx context.Context, to sites.Switch, program []
 }
 
 // openSQL opens the environment's database. An application cannot choose another.
-func (e *environment) openSQL(
-	ctx context.Context, consistency storage.Consistency,
+func (e *environment) openSQL(ctx context.Context, consistency storage.Consistency) (storage.SQLSession, error) {
+	return e.openAs(ctx, storage.SQLUser{Operator: true}, consistency)
+}
+
+func (e *environment) openAs(
+	ctx context.Context, user storage.SQLUser, consistency storage.Consistency,
 ) (storage.SQLSession, error) {
 	site, err := e.site(ctx)
 	if err != nil {
@@ -50,7 +54,7 @@ func (e *environment) openSQL(
 	if err != nil {
 		return nil, err
 	}
-	return e.service.store.OpenSQL(ctx, storage.SQLUser{Operator: true}, name, consistency)
+	return e.service.store.OpenSQL(ctx, user, name, consistency)
 }
 
 // afterMail waits while mail has precedence, then returns a low-priority context for an
@@ -75,21 +79,27 @@ func (e *environment) Query(ctx context.Context, s app.Statement, into *app.Resu
 	})
 }
 
-// withSession calls use with a session for one statement. A read first waits for its turn.
+// withSession calls use with a session for one statement. A read asks the leader before it waits for its turn, so that
+// more than [maxReaders] can share that question.
 func (e *environment) withSession(ctx context.Context, s app.Statement, use func(storage.SQLSession) error) error {
+	reads := !writeVerbs.Has(syntax.Verb(s.SQL))
 	var consistency storage.Consistency
-	if !writeVerbs.Has(syntax.Verb(s.SQL)) {
+	if reads {
 		consistency = consistencyOf(s)
+	}
+
+	session, err := e.openAs(ctx, storage.SQLUser{Operator: true, AtOnce: reads}, consistency)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+
+	if reads {
 		if err := e.readers.Acquire(ctx, 1); err != nil {
 			return err
 		}
 		defer e.readers.Release(1)
 	}
-	session, err := e.openSQL(ctx, consistency)
-	if err != nil {
-		return err
-	}
-	defer session.Close()
 	return use(session)
 }
 
