@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/sqlfunc"
+	"trivet/internal/pgsql/zoned"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
@@ -35,8 +36,8 @@ func (m *migration) dropSchema(name string) {
 	}
 	// Virtual tables have no root page, so they sort first and drop their shadow tables themselves.
 	all := pgsql.Must(m.schema().Objects(
-		"type IN ('table', 'view') AND name NOT GLOB 'sqlite_*' AND name NOT IN (?, ?) "+
-			"ORDER BY rootpage", schema.DialectView, sqlfunc.NotificationTable))
+		"type IN ('table', 'view') AND name NOT GLOB 'sqlite_*' AND name NOT IN (?, ?) AND NOT "+zoned.IsStamp+
+			" ORDER BY rootpage", schema.DialectView, sqlfunc.NotificationTable))
 	if len(all) > 0 && !m.Cascade {
 		fail("2BP01", "the schema public is not empty; use CASCADE")
 	}

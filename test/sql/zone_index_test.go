@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/testkit/freeport"
 	"trivet/test/internal/harness"
 )
 
@@ -45,6 +46,9 @@ func TestIndexFollowsTimeZoneRules(t *testing.T) {
 	first.Command("", "sql", "-d", "shop", "-c", shiftsInBerlin)
 	first.Wait("using the index", func() bool { return usesDayIndex(first) })
 
+	backups := filepath.Join(t.TempDir(), "backups")
+	first.BackUp(backups)
+
 	renew := func(n *harness.Node) { n.Env = append(n.Env, harness.MachineZones(t, "2999a")) }
 	c.Restart(c.Nodes[2:], renew)
 	c.Settle()
@@ -59,6 +63,11 @@ func TestIndexFollowsTimeZoneRules(t *testing.T) {
 	for _, n := range c.Nodes {
 		n.Wait("using the rebuilt index", func() bool { return usesDayIndex(n) })
 		checkShifts(t, n, "1")
+	}
+
+	first.Command("", "restore", backups, "--database", "shop", "--as", "copy")
+	if got := openSession(first, "copy").value(shiftsOfDay); got != "1" {
+		t.Errorf("the restored database counts %s shifts, want 1", got)
 	}
 
 	first.Command("", "sql", "-d", "shop", "-c", "DELETE FROM shift WHERE id = 2")
@@ -84,8 +93,18 @@ func TestRestoreUnderOtherRulesNamesCollisions(t *testing.T) {
 	n.BackUp(backups)
 	c.Restart(c.Nodes, func(n *harness.Node) { n.Env = append(n.Env, harness.MachineZones(t, "2999a")) })
 	c.Settle()
+	n.Command("", "backup", "restore-test", backups)
+
 	elsewhere := &harness.Node{T: t, Data: t.TempDir(), Listen: harness.UsualListeners(t), Env: n.Env}
-	elsewhere.Command("", "restore", backups, "--test")
+	elsewhere.Listen["sql"] = freeport.Addr(t)
+	elsewhere.Command("", "restore", backups, "--listen", elsewhere.ListenFlag())
+	elsewhere.Start()
+	t.Cleanup(elsewhere.Stop)
+	checkShifts(t, elsewhere, "1")
+	elsewhere.Command("", "sql", "-d", "shop", "-c", "DROP INDEX one_a_day")
+	elsewhere.Wait("using the rebuilt index", func() bool { return usesDayIndex(elsewhere) })
+	checkShifts(t, elsewhere, "1")
+	elsewhere.Command("", "verify")
 
 	checkShifts(t, n, "1")
 	if got, want := n.Outcome("doctor", "--offline"), "one_a_day has equal rows in duty (id): 41 = 42"; !strings.Contains(got, want) {
@@ -95,4 +114,48 @@ func TestRestoreUnderOtherRulesNamesCollisions(t *testing.T) {
 	n.Command("", "sql", "-d", "shop", "-c", "DELETE FROM duty WHERE id = 42")
 	n.Wait("using the rebuilt index", func() bool { return usesDayIndex(n) })
 	checkShifts(t, n, "1")
+}
+
+func TestIndexThatCannotBeRebuiltIsNamed(t *testing.T) {
+	t.Parallel()
+	c := harness.StartCluster(t, 1, harness.ClusterOptions{More: []string{"sql"}})
+	n := c.Nodes[0]
+	createDatabaseIn(c, "postgresql", "shop")
+	n.Command("", "sql", "-d", "shop", "-c", shiftsInBerlin+`;
+		CREATE INDEX odd ON shift ((1 / (extract(hour FROM at AT TIME ZONE 'Europe/Berlin')::int - 19)))`)
+	n.Wait("using the index", func() bool { return usesDayIndex(n) })
+
+	c.Restart(c.Nodes, func(n *harness.Node) { n.Env = append(n.Env, harness.MachineZones(t, "2999a")) })
+	failed := func(times int) func() bool {
+		return func() bool { return strings.Count(n.Log.String(), "cannot rebuild the indexes") >= times }
+	}
+	n.Wait("failing", failed(1))
+	before := n.Outcome("database", "list", "--json")
+	n.Wait("failing again", failed(2))
+	if after := n.Outcome("database", "list", "--json"); after != before {
+		t.Errorf("a further attempt has changed the database from %s to %s", before, after)
+	}
+
+	if got, want := n.Outcome("doctor", "--offline"), "the index odd cannot be rebuilt"; !strings.Contains(got, want) {
+		t.Errorf("doctor says %s, want %s", got, want)
+	}
+	checkShifts(t, n, "1")
+
+	n.Command("", "sql", "-d", "shop", "-c", "DROP INDEX odd")
+	n.Wait("using the rebuilt index", func() bool { return usesDayIndex(n) })
+}
+
+func TestSchemaWithOnlyAStampIsEmpty(t *testing.T) {
+	t.Parallel()
+	c := harness.StartCluster(t, 1, harness.ClusterOptions{More: []string{"sql"}})
+	n := c.Nodes[0]
+	createDatabaseIn(c, "auto", "shop")
+	n.Command("", "sql", "-d", "shop", "-c", "CREATE TABLE t (n); CREATE INDEX zoned ON t (n || 'Europe/Berlin')")
+	n.Wait("stamping", func() bool {
+		return strings.Contains(n.Outcome("sql", "-d", "shop", "-c", "SELECT name FROM sqlite_schema"), "trivet_zone_rules")
+	})
+
+	if _, err := n.Try("", "sql", "-d", "shop", "-c", "DROP TABLE t", "-c", "DROP SCHEMA public"); err != nil {
+		t.Errorf("DROP SCHEMA of an emptied schema fails: %v", err)
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"trivet/node/health"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // maxCollisions limits the groups of rows that a finding names, and maxKeys the text of each group.
@@ -20,12 +21,18 @@ const (
 	maxKeys       = 200
 )
 
-// findings names the rows that keep a unique index from being rebuilt.
+// findings names the rows or the error that keep an index from being rebuilt. Only the leader knows the error.
 func (s *service) findings(ctx context.Context) (found []health.Finding) {
 	all, _ := s.states(ctx) // the finding about databases reports an error
 	for _, d := range all {
 		if !d.outdated() {
 			continue
+		}
+
+		if last := s.lastFailure(d); last.err != nil && database.StateOf(last.err) != database.StateUnique {
+			found = append(found, health.Finding{Check: health.Say("database", d.Name), Status: health.Fail,
+				Found:  health.Say("zone-unbuilt", tz.InUse().Release, namespace.Label(last.index), last.err),
+				Advice: health.Say("zone-unbuilt-advice")})
 		}
 
 		for _, index := range d.indexes {
@@ -45,9 +52,9 @@ func (s *service) findings(ctx context.Context) (found []health.Finding) {
 }
 
 // collisions describes the rows that have the same key in a unique index, as in "shift (id): 3 = 4", or returns "".
-func (s *service) collisions(ctx context.Context, database int64, index string) (string, error) {
+func (s *service) collisions(ctx context.Context, id int64, index string) (string, error) {
 	ask := func(sql string, args ...storage.SQLValue) ([][]storage.SQLValue, error) {
-		return s.Store.InspectDatabase(ctx, database, storage.SQLStatement{SQL: sql, Args: args})
+		return s.Store.InspectDatabase(ctx, id, storage.SQLStatement{SQL: sql, Args: args})
 	}
 
 	found, err := ask(`SELECT tbl_name, sql FROM sqlite_schema WHERE name = ? AND sql LIKE 'CREATE UNIQUE %'`, index)

@@ -35,12 +35,23 @@ const (
 	maxRebuilds = 2
 )
 
+// rebuildRetry is slow, because each attempt holds up the database's writers.
+var rebuildRetry = work.Backoff{First: time.Second, Max: 5 * time.Minute}
+
 type service struct {
 	*replica.Replica
 	peers *sites.Service
 
 	mu    sync.Mutex
 	known map[int64]state // by the database's ID
+
+	failures sync.Map // of failure, by the database's ID
+}
+
+// failure is the first index that the last rebuild of a database could not build.
+type failure struct {
+	index string
+	err   error
 }
 
 // state is what one version of a database has.
@@ -71,33 +82,35 @@ func (s *service) jobs() []work.Job {
 	now := make(chan struct{}, 1)
 	now <- struct{}{}
 
-	return []work.Job{{Name: "rebuild the indexes that use a time zone", Effect: work.Internal, EveryNode: true,
-		Table: "database", Every: lookEvery, Wake: now, Tasks: s.tasks, Limit: maxRebuilds}}
+	return []work.Job{
+		{Name: "retire the indexes of other time zone rules", Effect: work.Internal, EveryNode: true,
+			Table: "database", Every: lookEvery, Wake: now, Tasks: work.Each(s.withForeignStamps, nameOf, s.unstamp)},
+		{Name: "rebuild the indexes that use a time zone", Effect: work.Internal, Retry: rebuildRetry,
+			Table: "database", Every: lookEvery, Tasks: work.Each(s.toRebuild, nameOf, s.rebuild), Limit: maxRebuilds},
+	}
 }
 
-// tasks lists the databases that have a foreign stamp, or whose indexes this node must rebuild.
-func (s *service) tasks(ctx context.Context) (tasks []work.Task, _ error) {
+func nameOf(d state) string { return d.Name }
+
+func (s *service) withForeignStamps(ctx context.Context) ([]state, error) {
 	all, err := s.states(ctx)
-	if err != nil {
+	return slices.DeleteFunc(all, func(d state) bool { return len(d.foreign) == 0 }), err
+}
+
+// toRebuild returns the databases whose indexes the leader must rebuild now.
+func (s *service) toRebuild(ctx context.Context) ([]state, error) {
+	all, err := s.states(ctx)
+	due := slices.DeleteFunc(all, func(d state) bool { return !d.outdated() || len(d.foreign) > 0 })
+	if len(due) == 0 || !s.mayRebuild(ctx) {
 		return nil, err
 	}
-
-	rebuilds := slices.ContainsFunc(all, state.outdated) && s.mayRebuild(ctx)
-	for _, d := range all {
-		switch {
-		case len(d.foreign) > 0:
-			tasks = append(tasks, work.Task{Key: d.Name, Run: func(ctx context.Context) error { return s.unstamp(ctx, d) }})
-		case d.outdated() && rebuilds:
-			tasks = append(tasks, work.Task{Key: d.Name, Run: func(ctx context.Context) error { return s.rebuild(ctx, d) }})
-		}
-	}
-	return tasks, nil
+	return due, nil
 }
 
-// mayRebuild reports whether this node leads, and the others have its rules. A node that is down does not
+// mayRebuild reports whether the other nodes have this node's rules. A node that is down does not
 // count: it checks the stamps when it returns.
 func (s *service) mayRebuild(ctx context.Context) bool {
-	if _, leads := s.Raft.Term(); !leads || s.Store.Level() < stampLevel {
+	if s.Store.Level() < stampLevel {
 		return false
 	}
 
@@ -156,30 +169,61 @@ func (s *service) read(ctx context.Context, d storage.Database) (state, error) {
 
 func (s *service) unstamp(ctx context.Context, d state) (err error) {
 	for _, name := range d.foreign {
-		err = errors.Join(err, s.run(ctx, d, "DROP VIEW IF EXISTS "+syntax.QuoteName(name)))
+		err = errors.Join(err, s.run(ctx, d, storage.SQLStatement{SQL: "DROP VIEW IF EXISTS " + syntax.QuoteName(name)}))
 	}
 	return err
 }
 
 // rebuild builds each index in a transaction of its own, so that a collision in one leaves the others right for
-// writes. It stamps the database if all have succeeded.
-func (s *service) rebuild(ctx context.Context, d state) (err error) {
-	for _, name := range d.indexes {
-		err = errors.Join(err, s.run(ctx, d, "REINDEX main."+syntax.QuoteName(name)))
+// writes. It stamps the database if all have succeeded. After a failure it begins with that index, or else each
+// attempt would write all the others to the log again.
+func (s *service) rebuild(ctx context.Context, d state) error {
+	if last := s.lastFailure(d); last.err != nil {
+		if err := s.reindex(ctx, d, last.index); err != nil {
+			return err
+		}
 	}
-	if err != nil {
+	if err := s.reindex(ctx, d, d.indexes...); err != nil {
 		return err
 	}
-	return s.run(ctx, d, "CREATE VIEW IF NOT EXISTS "+syntax.QuoteName(zoned.Stamp())+" AS SELECT 1 AS built")
+
+	stamp := syntax.QuoteName(zoned.Stamp()) // a view that has this name in another case must make way
+	return s.run(ctx, d, storage.SQLStatement{SQL: "DROP VIEW IF EXISTS " + stamp},
+		storage.SQLStatement{SQL: "CREATE VIEW " + stamp + " AS SELECT 1 AS built"})
 }
 
-func (s *service) run(ctx context.Context, d state, sql string) error {
+// reindex builds indexes again, and records and returns the first failure.
+func (s *service) reindex(ctx context.Context, d state, indexes ...string) error {
+	var first failure
+	for _, name := range indexes {
+		if err := s.run(ctx, d, storage.SQLStatement{SQL: "REINDEX main." + syntax.QuoteName(name)}); first.err == nil {
+			first = failure{name, err}
+		}
+	}
+
+	if first.err == nil || ctx.Err() != nil {
+		s.failures.Delete(d.ID)
+	} else {
+		s.failures.Store(d.ID, first)
+	}
+	return first.err
+}
+
+// lastFailure returns the zero value unless an index that the database still has could not be built.
+func (s *service) lastFailure(d state) failure {
+	if last, ok := s.failures.Load(d.ID); ok && slices.Contains(d.indexes, last.(failure).index) {
+		return last.(failure)
+	}
+	return failure{}
+}
+
+func (s *service) run(ctx context.Context, d state, statements ...storage.SQLStatement) error {
 	session, err := s.Store.OpenSQL(ctx, storage.SQLUser{Operator: true, Untranslated: true}, d.Name, storage.ConsistencySession)
 	if err != nil {
 		return err
 	}
 	defer session.Close()
 
-	_, err = session.Transaction(ctx, []storage.SQLStatement{{SQL: sql}})
+	_, err = session.Transaction(ctx, statements)
 	return err
 }
