@@ -2,7 +2,6 @@ package pgwire
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"trivet/internal/pgsql/dialect"
@@ -122,11 +121,8 @@ func (s *session) requireOwner(ctx context.Context, stmt *statement) error {
 		return err
 	}
 
-	all, err := s.server.cfg.Databases.Databases(ctx, false)
-	owner := storage.DatabaseGrant{Address: s.identity.Address, Privilege: "own"}
-	s.owns = slices.ContainsFunc(all, func(d storage.Database) bool {
-		return d.Name == s.database && (d.Owner == owner.Address || slices.Contains(d.Grants, owner))
-	})
+	rights, err := s.executorFor(ctx).rights()
+	s.owns = rights[s.identity.Address] == "own"
 	if err == nil && !s.owns {
 		err = pgsql.Errorf("42501", "permission denied: only an owner may write with %s",
 			pgsetting.Untranslated)

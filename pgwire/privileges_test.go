@@ -17,4 +17,8 @@ func TestRevokeOfARightFails(t *testing.T) {
 		{c, `REVOKE ALL ON SCHEMA public FROM PUBLIC; REVOKE ALL ON salary FROM postgres, bob`, "REVOKE"},
 		{c, `GRANT SELECT ON salary TO "bob@example.org"`, "GRANT"},
 	})
+
+	reader := must(f.connect("bob", "shop", ""))
+	defer reader.Close(t.Context())
+	play(t, []step{{reader.PgConn(), `REVOKE SELECT ON salary FROM "nobody@example.org"`, "0A000"}})
 }
