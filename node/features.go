@@ -24,9 +24,9 @@ import (
 	reachpart "trivet/internal/feature/reach/part"
 	sendmailpart "trivet/internal/feature/sendmail/part"
 	switchpart "trivet/internal/feature/switchover/part"
-	"trivet/internal/feature/zoneindex"
 	mailpart "trivet/internal/mail/part"
 	sievepart "trivet/internal/mail/sieve/part"
+	"trivet/internal/node/zoneindex"
 	"trivet/node/internal/steering"
 )
 
