@@ -53,7 +53,7 @@ func TestFindingsAreInTheCatalogue(t *testing.T) {
 
 	var files []string
 	for _, folders := range []string{"../*", "../internal/*", "../../internal/feature/*/part", "../../internal/mail/sieve/part",
-		"../../internal/node/publicdns", "../../internal/node/singlestack"} {
+		"../../internal/node/publicdns", "../../internal/node/singlestack", "../../internal/node/zoneindex"} {
 		found, _ := filepath.Glob(folders + "/*.go")
 		files = append(files, found...)
 	}
