@@ -194,7 +194,7 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 	}
 
 	if len(o.commands) > 0 {
-		return nil
+		return s.checkCommitted()
 	}
 	if file, ok := c.In.(*os.File); ok && term.IsTerminal(int(file.Fd())) {
 		s.options.table = !s.options.csv && !c.JSON
@@ -209,7 +209,18 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 		return fmt.Errorf("the statements are more than %d MiB; import them in parts",
 			maxSQLScript>>20)
 	}
-	return s.run(ctx, string(text))
+	if err := s.run(ctx, string(text)); err != nil {
+		return err
+	}
+	return s.checkCommitted()
+}
+
+// checkCommitted fails if a script has ended within a transaction, which closing the connection rolls back.
+func (s *sqlShell) checkCommitted() error {
+	if s.conn.TxStatus() == 'I' {
+		return nil
+	}
+	return errors.New("the statements ended within a transaction, so it was rolled back; end them with COMMIT or ROLLBACK")
 }
 
 // maxSQLScript bounds what is read from standard input, in bytes.

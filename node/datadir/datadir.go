@@ -129,6 +129,9 @@ func SyncDir(path string) error { return durable.Sync(path) }
 // Imports returns the directory for import journals and for files uploaded through the webmail.
 func (d Dir) Imports() string { return filepath.Join(string(d), "local", "import") }
 
+// ZoneNote returns the file that lists the databases whose indexes follow this node's time zone rules.
+func (d Dir) ZoneNote() string { return filepath.Join(string(d), "local", "zone-indexes.json") }
+
 // SelfSignedFile returns the path at which a demo saves its certificate for clients to trust.
 func (d Dir) SelfSignedFile() string { return d.Path("certificate.pem") }
 

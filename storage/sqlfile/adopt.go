@@ -3,8 +3,12 @@ package sqlfile
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"trivet/internal/pgsql/dialect"
+	"trivet/pgsql/builtin"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -14,14 +18,33 @@ import (
 // Adopted returns the dialect that the database has taken from the file, or "".
 func (in *Import) Adopted() string { return in.adopted }
 
-// adoptDialect gives a postgresql database the file's dialect, if its own is still open.
-func (in *Import) adoptDialect() error {
-	name := dialect.Auto
-	for _, sql := range in.schema.tail {
+// dialect returns the dialect that a file declares. One that declares none is sqlite, unless it has what only auto
+// makes: PostgreSQL's tables, functions or notes.
+func (s sqliteSchema) dialect() string {
+	name := dialect.SQLite
+	for _, sql := range s.definitions() {
 		if declared := dialect.Declared(sql); declared != dialect.Auto {
-			name = declared
+			return declared
+		}
+		if strings.Contains(sql, schema.StrictMark) || strings.Contains(sql, schema.NotesTable) || callsBuiltin(sql) {
+			name = dialect.Auto
 		}
 	}
+	return name
+}
+
+func callsBuiltin(sql string) bool {
+	for t := range syntax.Scan(sql) {
+		if name, ok := strings.CutPrefix(t.Text, builtin.Prefix); ok && builtin.All[name].Body != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// adoptDialect gives a postgresql database the file's dialect, if its own is still open.
+func (in *Import) adoptDialect() error {
+	name := in.schema.dialect()
 	if in.append || name == dialect.PostgreSQL {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	octets "encoding/binary"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"trivet/node/datadir"
 	"trivet/test/internal/harness"
 )
 
@@ -63,6 +65,15 @@ func TestStartOpensNoDatabases(t *testing.T) {
 	}
 	if out := n.Command("", "sql", "--database", "d3", "--command", "SELECT count(*) AS n FROM t"); !bytes.Contains(out, []byte("1")) {
 		t.Errorf("after the crash: %s", out)
+	}
+
+	n.Wait("the note about time zones", func() bool {
+		note, _ := os.ReadFile(datadir.Dir(n.Data).ZoneNote())
+		return bytes.HasSuffix(note, []byte("}}"))
+	})
+	n.Stop()
+	if names := opened(n); len(names) > 0 {
+		t.Errorf("after a change and a stop, a start opens %v", names)
 	}
 	n.Verify()
 }

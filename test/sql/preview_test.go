@@ -165,7 +165,9 @@ func TestScriptsKeepTextAndAreWarned(t *testing.T) {
 		}
 
 		u.csv(db, "CREATE TABLE place (zip integer)")
-		u.Has(u.command(db, u.write("zip.csv", "zip\n1.0\n01067\n"), "place"), `warning: zip: the table changes some of its values`)
+		zips := u.write("zip.csv", "zip\n1.0\n01067\n")
+		u.Has(u.Outcome("database", "import", db, zips, "--table", "place"), `--widen "zip=text"`, "nothing was imported")
+		u.command(db, zips, "place", "--column", "zip=decimal-point")
 		u.Has(u.csv(db, "SELECT sum(zip) FROM place"), "\n1068")
 	}
 }
@@ -178,7 +180,9 @@ func TestScriptsTryOnlyRiskyRows(t *testing.T) {
 	u.csv(db, "CREATE TABLE t (zip integer, price numeric(8,2), ratio real, day date)")
 
 	long := u.write("t.csv", "zip\n"+strings.Repeat("1\n", importtrial.MaxRows)+"01067\n")
-	u.Has(u.command(db, long, "t"), fmt.Sprintf(`"01067" in line %d to "1067"`, importtrial.MaxRows+2), "!were checked")
+	u.Has(u.Outcome("database", "import", db, long, "--table", "t"), fmt.Sprintf(`"01067" in line %d`, importtrial.MaxRows+2), "exit status 1")
+	long = u.write("t.csv", "price\n"+strings.Repeat("1\n", importtrial.MaxRows)+"0.125\n")
+	u.Has(u.command(db, long, "t"), fmt.Sprintf(`"0.125" in line %d to "0.13"`, importtrial.MaxRows+2), "!were checked")
 	u.Has(u.command(db, u.write("t.csv", "price,ratio,day\n0.125,16777217,2026-01-31 10:00\n"), "t"),
 		"price: the table changes", "ratio: the table changes", "day: the table changes")
 	u.Has(u.Outcome("database", "import", db, u.write("t.csv", "zip,town\n1,Ulm\n"), "--table", "t"), `--omit "town"`, "exit status 1")
@@ -259,7 +263,7 @@ func TestWideningKeepsTheTable(t *testing.T) {
 		CREATE TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO log VALUES (NEW.id); END`)
 	file := u.write("t.csv", "a b,note\n007,1\n")
 
-	u.Has(u.Outcome("database", "import", "sqlite", file, "--table", "t", "--widen", "note=numeric"), "numeric is not wider than text")
+	u.Has(u.Outcome("database", "import", "sqlite", file, "--table", "t", "--widen", "a b=text", "--widen", "note=numeric"), "numeric is not wider than text")
 	u.command("sqlite", file, "t", "--widen", "a b=text")
 	u.Has(u.csv("sqlite", "SELECT *, (SELECT group_concat(a) FROM log) FROM v"), "\n5,7,x,10\n10,007,1,10\n")
 	u.Has(u.csv("sqlite", "SELECT name, sql FROM sqlite_schema"), "TEXT NOT NULL", "CREATE INDEX i", "!trivet_widened")
@@ -353,7 +357,7 @@ func TestTrialCallsNoWebhookAndSendsNoMail(t *testing.T) {
 	u := uploader{n.Visitor(admin)}
 	u.Run("database add " + db + " --dialect postgresql --owner " + admin)
 	u.Run("database outbox " + db + " --send-from " + admin)
-	u.csv(db, `CREATE TABLE guest (name text, zip integer);
+	u.csv(db, `CREATE TABLE guest (name text, fee numeric(8,2));
 		CREATE FUNCTION greet() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN
 			INSERT INTO mail_outbox (recipient, subject, text) VALUES ('ann@a.example', 'Guest ' || NEW.name, 't'); RETURN NEW; END$$;
 		CREATE TRIGGER greet AFTER INSERT ON guest FOR EACH ROW EXECUTE FUNCTION greet()`)
@@ -362,7 +366,7 @@ func TestTrialCallsNoWebhookAndSendsNoMail(t *testing.T) {
 	tried := u.write("guest.csv", "name\nTried\n")
 	u.Has(u.preview(db, tried), "All rows were tried")
 	u.Has(u.command(db, tried, "guest", "--dry-run"), "all rows were tried")
-	u.Has(u.command(db, u.write("guest.csv", "name,zip\nKept,01067\n"), "guest"), "the table changes") // a trial has told that
+	u.Has(u.command(db, u.write("guest.csv", "name,fee\nKept,0.125\n"), "guest"), "the table changes") // a trial has told that
 	u.csv(db, "INSERT INTO guest VALUES ('Last')")
 
 	for _, name := range []string{"Kept", "Last"} {

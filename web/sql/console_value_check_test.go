@@ -74,10 +74,15 @@ func TestPagesAcceptClearValues(t *testing.T) {
 	})
 }
 
-func TestDownloadOnlyWarnsOfMisreadValues(t *testing.T) {
+func TestDownloadOfMisreadValues(t *testing.T) {
 	inEachDialect(t, func(ann *consoleFixture, name, path string) {
 		for _, query := range []string{"_table=inv&_has.due=%3E01.07.2026", "x=01.07.2026&sql=" + url.QueryEscape("SELECT * FROM inv WHERE due > :x")} {
 			response, rows := ann.read(ann.client.Get(ann.url + path + "?_format=csv&_dialect=" + name + "&" + query))
+			if name != "postgresql" { // the comparison of texts would always be wrong
+				ann.has(rows, "does not read 01.07.2026 as a date")
+				continue
+			}
+
 			ann.has(rows, ",second")
 			ann.has(response.Header.Get("Trivet-Warning"), "01.07.2026")
 		}

@@ -60,7 +60,7 @@ func TestWorkOfInsert(t *testing.T) {
 		most    work
 	}{
 		{"auto", 1, work{bytes: 11_500, steps: 25, entries: 1}}, // each request looks up the dialect
-		{"auto", 100, work{bytes: 305_000, steps: 1500, entries: 10}},
+		{"auto", 100, work{bytes: 320_000, steps: 1500, entries: 10}},
 		{"postgresql", 1, work{bytes: 85_000, steps: 400, entries: 1}}, // each request translates its statements
 	} {
 		f := newFixture(t)

@@ -1,6 +1,6 @@
 // Package zoneindex builds the indexes that use a time zone again when the zones' rules have changed.
 //
-// Each node looks at a database when it starts and after the database has changed. It removes a stamp of other
+// Each node looks at a database after that or its own rules have changed. It removes a stamp of other
 // rules ([zoned.Stamp]), because its own writes would spoil the indexes for the nodes that trust that stamp.
 // Once all nodes that answer have the same rules, the leader rebuilds the indexes and stamps the database.
 package zoneindex
@@ -44,6 +44,7 @@ type service struct {
 
 	mu    sync.Mutex
 	known map[int64]state // by the database's ID
+	noted note
 
 	failures sync.Map // of failure, by the database's ID
 }
@@ -128,10 +129,16 @@ func (s *service) states(ctx context.Context) (all []state, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	if s.known == nil {
+		s.noted = readNote(s.Dir.ZoneNote())
+	}
+
 	known := make(map[int64]state, len(databases))
 	for _, d := range databases {
 		found, ok := s.known[d.ID]
-		if !ok || found.Version != d.Version || found.Name != d.Name {
+		if d.Version == s.noted.Settled[d.ID] { // also one that was never written
+			found = state{Database: d}
+		} else if !ok || found.Version != d.Version || found.Name != d.Name {
 			if found, err = s.read(ctx, d); err != nil { // the finding about databases reports it
 				continue
 			}
@@ -141,6 +148,9 @@ func (s *service) states(ctx context.Context) (all []state, _ error) {
 	}
 
 	s.known = known
+	if err := s.noted.update(s.Dir.ZoneNote(), all); err != nil {
+		s.Log.Debug("cannot note which indexes follow the time zone rules", "error", err)
+	}
 	return all, nil
 }
 
