@@ -130,7 +130,12 @@ type probedResult struct {
 // query runs "DATABASE STATEMENT" as the user.
 func (p *probe) query(line string) probedResult {
 	database, statement, _ := strings.Cut(line, " ")
-	request, err := json.Marshal(map[string]string{"database": database, "sql": statement})
+	fields := map[string]string{"database": database, "sql": statement}
+	if database == "mail" {
+		fields["dialect"] = "sqlite" // the step for a released program
+	}
+
+	request, err := json.Marshal(fields)
 	p.must(err)
 	status, body := p.fetch("POST /api/v1/sql " + string(request))
 	var answer struct{ Results []probedResult }

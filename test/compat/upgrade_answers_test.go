@@ -81,7 +81,8 @@ func checkComparesAnswers(t *testing.T, old string) {
 		"REFRESH of materialized view other.kept gives other rows", `scheduled query "Tokyo" of ann@.* gives other rows`}
 
 	got := compareAnswers(n)
-	wantLines(t, got.Changes, want...)
+	// The old binary names no dialect for mail, so it gets the new default there, which the schedule does not.
+	wantLines(t, got.Changes, append(want, `"Files" of ann@.* gives its columns other types`)...)
 	wantLines(t, got.NotCompared)
 
 	n.Binary = "" // the check must find the old binary by the node's process
