@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"trivet/internal/node/answers"
 	"trivet/internal/pgsql/convert"
 	"trivet/internal/pgsql/dialect"
 	"trivet/node/config"
@@ -49,6 +50,11 @@ func (d *Directory) convertDatabase(ctx context.Context, in DatabaseConversion) 
 		out.Report = convert.Report{Problems: []string{}, Notes: []string{"it has this dialect already"}}
 		return out, nil
 	}
+	notes, err := d.savedQueryNotes(ctx, in)
+	if err != nil {
+		return out, err
+	}
+
 	operator := storage.SQLUser{Operator: true, Untranslated: true}
 	session, err := d.Store.OpenSQL(ctx, operator, in.Name, storage.ConsistencyLinearizable)
 	if err != nil {
@@ -60,7 +66,20 @@ func (d *Directory) convertDatabase(ctx context.Context, in DatabaseConversion) 
 	}
 	out.Report, err = convert.Run(ctx, convert.Database{Session: session, Translate: translate},
 		in.Dialect, in.DryRun)
+	out.Notes = append(out.Notes, notes...)
 	return out, conversionError(op, err)
+}
+
+// savedQueryNotes names the saved and scheduled queries that a conversion gives another dialect.
+func (d *Directory) savedQueryNotes(ctx context.Context, in DatabaseConversion) (notes []string, _ error) {
+	all, err := answers.AllSaved(ctx, d.Store)
+	for _, q := range all {
+		if q.Database == in.Name {
+			notes = append(notes, fmt.Sprintf("the saved query %q of %s then has the dialect %s; check its LIKE, its divisions and its order of NULL",
+				q.Name, q.Owner.Address, in.Dialect))
+		}
+	}
+	return notes, err
 }
 
 // checkConversion refuses a conversion that cannot succeed.

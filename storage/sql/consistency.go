@@ -21,7 +21,7 @@ const (
 	ConsistencyLinearizable Consistency = "linearizable"
 )
 
-// confirmLevel is the level from which a leader confirms its office for SQL writes that change nothing.
+// confirmLevel is the feature level from which a leader confirms its office for SQL writes that change nothing.
 const confirmLevel = 21
 
 // SetSQLBarrier sets the function that waits until this node has applied all acknowledged writes.

@@ -28,7 +28,7 @@ import (
 
 const (
 	peerRules = "/sql/zone-rules"
-	// stampLevel is the level from which all nodes heed a database's stamp.
+	// stampLevel is the feature level from which all nodes heed a database's stamp.
 	stampLevel = 21
 	lookEvery  = 2 * time.Second
 	// maxRebuilds limits the databases that are rebuilt at once.
