@@ -305,6 +305,7 @@ func (p *parser) checkModifier(from int) {
 	switch name := p.Tree.Tokens[from-1]; {
 	case unsizedTypes.Has(name.Text), name.Kind == Symbol:
 		p.slip(p.spanFrom(from), omit, "%s cannot follow this type; omit it, or write a comma before it")
+	case name.Is("geometry"), name.Is("geography"): // PostGIS takes words, and the missing type has the better hint
 	case !number() || c.Accept(",") && !number() || !c.Sees(")"):
 		p.slip(p.spanFrom(from), "", "%s is not the size of a type; write it like (20) or (10,2)")
 	}

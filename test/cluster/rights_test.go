@@ -85,7 +85,7 @@ func TestLesserRolesAndAdministrators(t *testing.T) {
 	n.Command("", "sql", "-d", "mail", "-c", "SELECT subject FROM message")
 	n.Wait("the reads are in the audit log", func() bool {
 		return strings.Contains(string(n.Command("", "sql", "-d", "mail", "-c",
-			"SELECT group_concat(who || ' ' || operation, ' ' ORDER BY who, operation) AS reads "+
+			"SELECT string_agg(who || ' ' || operation, ' ' ORDER BY who, operation) AS reads "+
 				"FROM audit WHERE subject = 'ann@a.example' AND operation LIKE '%.read' AND node <> ''")),
 			"boss@a.example calendar.read boss@a.example contact.read "+
 				"boss@a.example mail.read operator mail.read")
