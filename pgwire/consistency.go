@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/storage/database"
 )
@@ -39,6 +40,26 @@ func (s *session) followConsistency() error {
 		return nil
 	}
 	return s.setConsistency(value)
+}
+
+var roleFunctions = syntax.NewKeywords("pg_is_in_recovery current_setting")
+
+// asksForRole reports whether a query reads only the node's role or a setting. Drivers choose a host so, and a node
+// without a majority must be able to tell them.
+func (stmt *statement) asksForRole() (asks bool) {
+	if stmt.Verb != "SELECT" {
+		return false
+	}
+
+	for t := range syntax.Scan(stmt.Text) {
+		switch {
+		case roleFunctions.Has(t.Text):
+			asks = true
+		case t.Kind == syntax.Quoted, t.Kind == syntax.Word && !t.Is("SELECT") && !t.Is("pg_catalog"):
+			return false
+		}
+	}
+	return asks
 }
 
 // setsConsistency reports whether the statement is a SET of [consistencySetting].

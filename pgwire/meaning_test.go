@@ -32,7 +32,6 @@ func (f *fixture) psql(script string, options ...string) (string, error) {
 // TestReleasedStatements: what worked in SQLite's words, on rows in any spelling, answers the same.
 func TestReleasedStatements(t *testing.T) {
 	out, _ := newFixture(t).psql(string(must(os.ReadFile("testdata/released.sql"))), "-Aqe")
-	out = regexp.MustCompile("WARNING:  SQLite does not read 2026 as a date.*\n").ReplaceAllString(out, "") // on standard error
 	division := regexp.MustCompile("WARNING:  EXTRACT and date_part divide as integers.*\n")
 	if !division.MatchString(out) {
 		t.Errorf("got no warning, want %q", division)

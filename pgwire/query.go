@@ -123,6 +123,9 @@ func (s *session) run(ctx context.Context, stmt *statement, args []storage.SQLVa
 	if stmt.isCommand() {
 		return s.runCommand(ctx, stmt, args, out)
 	}
+	if stmt.asksForRole() {
+		ctx = database.Locally(ctx)
+	}
 	return s.executorFor(ctx).run(stmt, args, out)
 }
 

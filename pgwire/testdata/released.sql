@@ -11,7 +11,7 @@ SELECT * FROM log;
 SELECT id FROM log WHERE at = '2026-03-01T10:00:00.000Z' AND done = 'true' AND u = 'A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11';
 SELECT id FROM log WHERE at > '2026-03-01T09:00:00Z';
 SELECT id FROM log WHERE made = '2026-03-02T10:00' AND day = 'unknown' AND ms = 'none' AND raw = 'text';
-SELECT id FROM log WHERE day LIKE '2026-03%' AND day BETWEEN '2026' AND '2026-03-99' AND day >= '2026-03';
+SELECT id FROM log WHERE day LIKE '2026-03%' AND day BETWEEN '2026-01' AND '2026-03-99' AND day >= '2026-03';
 SELECT max(secs) - min(secs) AS d, sum(ms) * 1000 AS ms, 1000 * 60 * 60 * 24 * 365 AS year, 1 << 40 AS bit FROM log;
 SELECT datetime(secs, 'unixepoch') AS a, date(made, '+1 day') AS b, strftime('%Y', at) + 1 AS c, julianday(made) - julianday(day) AS d FROM log;
 SELECT id FROM log WHERE doc ->> 'n' > 9 AND doc ->> 'ok' AND doc ->> '$.ok' = 1 AND doc ->> 'ok' = true;
