@@ -66,6 +66,9 @@ func ComputedIndexes(t *lib.TTable) iter.Seq[Index] {
 	return func(yield func(Index) bool) {
 		for p := t.FpIndex; p != 0; p = cptr.At[lib.TIndex](p).FpNext {
 			x := cptr.At[lib.TIndex](p)
+			if t.FtabFlags&lib.TF_WithoutRowid != 0 && x.Ftnum == t.Ftnum { // the table itself, whose key computes nothing
+				continue
+			}
 			if (x.FaColExpr != 0 || x.FpPartIdxWhere != 0 || t.FtabFlags&lib.TF_HasVirtual != 0) && !yield(Index{x}) {
 				return
 			}
