@@ -98,7 +98,7 @@ func (o challengeOffice) want(address, mailbox, want string) {
 func (o challengeOffice) wantRows(database, want string) {
 	o.T.Helper()
 	o.Wait("the rows "+want+" in "+database, func() bool {
-		return strings.Contains(o.Outcome("sql", "-d", database, "-c", "SELECT '(' || group_concat(subject) || ')' FROM mail_inbox"), "("+want+")")
+		return strings.Contains(o.Outcome("sql", "-d", database, "-c", "SELECT '(' || string_agg(subject, ',') || ')' FROM mail_inbox"), "("+want+")")
 	})
 }
 
