@@ -99,7 +99,7 @@ DETACH main
 VACUUM INTO 'DATA/stolen.db'
 
 -- refused
-VACUUM
+VACUUM FULL
 
 -- refused
 SELECT load_extension('x')
