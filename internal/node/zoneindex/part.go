@@ -55,7 +55,7 @@ type failure struct {
 	err   error
 }
 
-// state is what one version of a database has.
+// state lists the indexes and stamps of one version of a database.
 type state struct {
 	storage.Database
 	indexes []string // that may use a zone
