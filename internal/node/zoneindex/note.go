@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"trivet/internal/base/crypt"
 	"trivet/internal/base/tz"
 )
 
@@ -24,7 +25,7 @@ type note struct {
 
 // readNote returns the note in a file, or an empty one unless that is about this node's rules.
 func readNote(path string) (n note) {
-	data, err := os.ReadFile(path)
+	data, err := crypt.ReadFile(path)
 	if err != nil || json.Unmarshal(data, &n) != nil || n.Rules != tz.InUse().Release {
 		return note{}
 	}
@@ -51,5 +52,5 @@ func (n *note) update(path string, all []state) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	return os.WriteFile(path, data, 0o600)
+	return crypt.WriteFile(path, data)
 }
