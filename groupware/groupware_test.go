@@ -173,7 +173,7 @@ func TestOthersCollectionsDoNotExist(t *testing.T) {
 		storagetest.ErrorOf(u.Object(ctx, id, "a")), storagetest.ErrorOf(u.Changes(ctx, id, "", 1)),
 		storagetest.ErrorOf(u.Copy(ctx, hers, his)), storagetest.ErrorOf(u.Move(ctx, hers, his)),
 		storagetest.ErrorOf(u.Publish(ctx, id, true)), storagetest.ErrorOf(u.Versions(ctx, id)),
-		storagetest.ErrorOf(u.Import(ctx, id, nil)), storagetest.ErrorOf(u.Event(ctx, "a")),
+		storagetest.ErrorOf(u.Import(ctx, id, nil, "")), storagetest.ErrorOf(u.Event(ctx, "a")),
 		u.PutAll(ctx, id, []Edit{{Name: "a"}}), u.Export(ctx, id, io.Discard), u.Remove(ctx, id),
 		u.Share(ctx, id, u.Account.Address, collection.Read), u.SetProperties(ctx, id, nil),
 	} {
@@ -219,7 +219,7 @@ func TestImportOfAnArchive(t *testing.T) {
 			"SUMMARY:Gr\xfc\xdfe aus K\xf6ln"))
 	}
 	f.Must(archive.Close())
-	r, err := f.ann.Import(f.ctx, f.calendar, &file)
+	r, err := f.ann.Import(f.ctx, f.calendar, &file, "")
 	o, _ := f.ann.Event(f.ctx, "b.ICS")
 	if err != nil || r.Added != 2 || o.Title != "Grüße aus Köln" {
 		t.Errorf("%+v, %q, %v", r, o.Title, err)

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"trivet/format/calendar"
+	"trivet/format/contacts"
+	"trivet/format/textfile"
 	"trivet/internal/base/xlsx"
 	"trivet/storage/collection"
 )
@@ -49,6 +51,11 @@ func (f *fileImport) importArchive(file io.Reader) error {
 		return err
 	}
 	for _, member := range members {
+		if err := f.checkCharset(member); err != nil {
+			return fmt.Errorf("%s: %w", member.Name, err)
+		}
+	}
+	for _, member := range members {
 		f.member = member.Name
 		err := f.importMember(member)
 		if unreadable, ok := errors.AsType[unreadableError](err); ok {
@@ -61,16 +68,40 @@ func (f *fileImport) importArchive(file io.Reader) error {
 }
 
 func (f *fileImport) importMember(member *zip.File) error {
+	content, err := unpack(member)
+	if err != nil {
+		return unreadableError{err}
+	}
+	return f.importFile(content)
+}
+
+// unpack reads a file of an archive whole, so that its checksum is verified first.
+func unpack(member *zip.File) (*bytes.Reader, error) {
 	content, err := member.Open()
 	if err != nil {
-		return unreadableError{err}
+		return nil, err
 	}
 	defer content.Close()
-	data, err := io.ReadAll(content) // whole, so that its checksum is verified first
-	if err != nil {
-		return unreadableError{err}
+
+	data, err := io.ReadAll(content)
+	return bytes.NewReader(data), err
+}
+
+// checkCharset fails for an ambiguous file, which stops the whole archive. Its import reports all other faults.
+func (f *fileImport) checkCharset(member *zip.File) error {
+	content, err := unpack(member)
+	switch {
+	case err != nil:
+	case f.into.Kind == collection.Cards:
+		err = contacts.Read(content, f.charset, func(contacts.Card) error { return nil })
+	default:
+		_, err = calendar.FileText(content, f.charset)
 	}
-	return f.importFile(bytes.NewReader(data))
+
+	if _, ambiguous := errors.AsType[*textfile.Error](err); ambiguous {
+		return err
+	}
+	return nil
 }
 
 // membersOf returns the archive's files that match the collection's kind, and reports the others.

@@ -7,16 +7,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"trivet/format/calendar"
 	"trivet/format/contacts"
+	"trivet/format/textfile"
 	"trivet/storage"
 	"trivet/storage/collection"
 )
 
 // MaxFile is the size limit in bytes of a calendar file or an archive, both packed and unpacked.
-// Contact files have no limit.
+// A file of contacts may also take half of the free disk.
 const MaxFile = 64 << 20
 
 // importTimeout limits the time spent on a file full of expensive recurrence rules.
@@ -25,24 +27,26 @@ const importTimeout = 15 * time.Minute
 // Import imports iCalendar, vCard, contacts in CSV or a workbook, or a ZIP archive of such files. An object
 // updates the stored object with its UID; broken objects are skipped. Tasks among events go to the
 // default task list, and events among tasks to the default calendar. No invitations are sent.
-func (u *User) Import(ctx context.Context, id int64, file io.Reader) (Imported, error) {
-	return u.importInto(ctx, id, file, nil)
+// The charset is for a file that is not UTF-8; see [textfile].
+func (u *User) Import(ctx context.Context, id int64, file io.Reader, charset string) (Imported, error) {
+	return u.importInto(ctx, id, file, charset, nil)
 }
 
 // ImportByName is like [User.Import], but each named calendar of an archive goes into the user's
 // calendar of that name, which is created if necessary.
-func (u *User) ImportByName(ctx context.Context, id int64, file io.Reader) (Imported, error) {
-	return u.importInto(ctx, id, file, &Names{})
+func (u *User) ImportByName(ctx context.Context, id int64, file io.Reader, charset string) (Imported, error) {
+	return u.importInto(ctx, id, file, charset, &Names{})
 }
 
 // fileImport is the import of one file or archive.
 type fileImport struct {
 	Imported
-	ctx    context.Context
-	user   *User
-	into   Collection
-	names  *Names // nil: all calendars of an archive go into one
-	member string // the file of the archive that is being read
+	ctx     context.Context
+	user    *User
+	into    Collection
+	names   *Names // nil: all calendars of an archive go into one
+	charset string
+	member  string // the file of the archive that is being read
 	// namesakes numbers the different cards that have no UID and the same fingerprint.
 	namesakes map[string]map[string]int
 }
@@ -53,7 +57,7 @@ type unreadableError struct{ error }
 func (e unreadableError) Unwrap() error { return e.error }
 
 func (u *User) importInto(
-	ctx context.Context, id int64, file io.Reader, names *Names,
+	ctx context.Context, id int64, file io.Reader, charset string, names *Names,
 ) (Imported, error) {
 	ctx, cancel := context.WithTimeout(ctx, importTimeout)
 	defer cancel()
@@ -61,7 +65,7 @@ func (u *User) importInto(
 	if err != nil {
 		return Imported{}, err
 	}
-	f := &fileImport{ctx: ctx, user: u, into: c, names: names,
+	f := &fileImport{ctx: ctx, user: u, into: c, names: names, charset: charset,
 		namesakes: map[string]map[string]int{}}
 	buffered := bufio.NewReader(file)
 	if head, _ := buffered.Peek(4); string(head) == "PK\x03\x04" {
@@ -100,16 +104,23 @@ func (f *fileImport) importFile(file io.Reader) error {
 		return err
 	}
 	defer s.importing.Release(int64(len(data)))
-	c, err := calendar.ReadFile(bytes.NewReader(data))
+	c, err := calendar.ReadFile(bytes.NewReader(data), f.charset)
 	if err != nil {
 		return unreadableError{err}
 	}
 	return f.importCalendar(c)
 }
 
-func (f *fileImport) importCards(in *importer, file io.Reader) error {
+func (f *fileImport) importCards(in *importer, stream io.Reader) error {
+	disk := f.user.service.cfg.Store.SQLEngine().Disk
+	file, done, err := textfile.Seekable(http.MaxBytesReader(nil, io.NopCloser(stream), max(MaxFile, disk.Available()/2)), disk.Dir)
+	if err != nil {
+		return err
+	}
+	defer done()
+
 	var saveErr error
-	err := contacts.Read(file, func(c contacts.Card) error {
+	err = contacts.Read(file, f.charset, func(c contacts.Card) error {
 		saveErr = f.addCard(in, c)
 		return saveErr
 	})

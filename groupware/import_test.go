@@ -38,7 +38,7 @@ func zipOf(f *fixture, namesAndTexts ...string) string {
 // imports checks the counts of an import, given as "added updated unchanged skipped failed".
 func (f *fixture) imports(id int64, file, want string) Imported {
 	f.T.Helper()
-	r, err := f.ann.ImportByName(f.ctx, id, strings.NewReader(file))
+	r, err := f.ann.ImportByName(f.ctx, id, strings.NewReader(file), "")
 	got := fmt.Sprint(r.Added, r.Updated, r.Unchanged, r.Skipped, r.Failed)
 	if err != nil || got != want || r.Found != r.Saved()+r.Unchanged+r.Skipped {
 		f.T.Fatalf("%+v, %v; want %s", r, err, want)
@@ -144,7 +144,7 @@ func TestImportOfSeveralCalendars(t *testing.T) {
 			t.Errorf("%s: %s, %v", name, got, err)
 		}
 	}
-	r, err := f.ann.Import(f.ctx, f.calendar, strings.NewReader(file))
+	r, err := f.ann.Import(f.ctx, f.calendar, strings.NewReader(file), "")
 	if err != nil || r.Added != 3 || r.Unchanged != 1 {
 		t.Errorf("into one calendar: %+v, %v", r, err)
 	}
@@ -248,7 +248,7 @@ func checkBalance(t *testing.T, kind collection.Kind, head, tail string, pieces 
 		c, err := f.ann.Create(f.ctx, kind, "", nil)
 		f.Must(err)
 		for _, added := range []int{sum.added, 0} {
-			r, err := f.ann.Import(f.ctx, c.ID, strings.NewReader(file+tail))
+			r, err := f.ann.Import(f.ctx, c.ID, strings.NewReader(file+tail), "")
 			f.Must(err)
 			c, err = f.ann.Collection(f.ctx, c.ID)
 			f.Must(err)

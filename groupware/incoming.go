@@ -141,7 +141,7 @@ func (t *transaction) readMail(record collection.Mail) (received, error) {
 	if !m.Root.Walk(outside) {
 		return received{}, invalid("the calendar is part of a forwarded message")
 	}
-	content, err := calendar.ReadFile(
+	content, err := calendar.ReadSent(
 		message.DecodeText(part, io.NewSectionReader(body, part.BodyOffset, part.BodySize)))
 	if _, ofStorage := errors.AsType[*storage.Error](err); err != nil && !ofStorage {
 		err = refuse(storage.KindInvalid, err, "")

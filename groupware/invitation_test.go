@@ -45,7 +45,7 @@ func TestAnswerInvitesNobodyAgain(t *testing.T) {
 	meeting := event("REQUEST", "UID:u", "DTSTART:20270101T100000Z",
 		"ORGANIZER:mailto:ann@example.org", "ATTENDEE:mailto:bob@example.org",
 		"ATTENDEE;SCHEDULE-FORCE-SEND=REQUEST:mailto:zoe@far.example")
-	_, err := f.ann.Import(f.ctx, f.calendar, bytes.NewReader(meeting))
+	_, err := f.ann.Import(f.ctx, f.calendar, bytes.NewReader(meeting), "")
 	f.Must(err)
 	f.Must(f.bob.AnswerInvitation(f.ctx, Parsed(Object{Data: meeting}), calendar.Accepted))
 	if len(f.sent) > 0 {

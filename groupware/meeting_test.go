@@ -409,7 +409,7 @@ func TestJournalEntriesAreImported(t *testing.T) {
 	f := newMeetingFixture(t)
 	file := "BEGIN:VCALENDAR\nBEGIN:VJOURNAL\nUID:j\nSUMMARY:Dear diary\nEND:VJOURNAL\nEND:VCALENDAR\n"
 	for _, added := range []int{1, 0} {
-		if r, err := f.ann.Import(f.ctx, f.calendar, strings.NewReader(file)); r.Added != added {
+		if r, err := f.ann.Import(f.ctx, f.calendar, strings.NewReader(file), ""); r.Added != added {
 			t.Errorf("%+v, %v", r, err)
 		}
 	}

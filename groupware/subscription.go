@@ -145,7 +145,7 @@ func (s *Service) download(ctx context.Context, source string) (*calendar.Calend
 	if err != nil {
 		return nil, err
 	}
-	feed, err := calendar.ReadFile(bytes.NewReader(data))
+	feed, err := calendar.ReadSent(bytes.NewReader(data))
 	if err == nil && slices.Contains(feed.Damaged, feed.Component) {
 		return nil, errors.New("the file is cut off") // accepting a truncated file would delete the missing events
 	}

@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"os"
 	"strings"
 
 	"trivet/auth"
+	"trivet/format/textfile"
 	"trivet/internal/auth/weak"
 	"trivet/internal/base/textutil"
 	"trivet/internal/feature/encryption"
@@ -68,7 +68,7 @@ func readInitialData(plan founding.Plan) (initialData, error) {
 		return first, nil
 	}
 
-	text, err := os.ReadFile(plan.SettingsFile)
+	text, err := textfile.ReadFile(plan.SettingsFile)
 	if err != nil {
 		return initialData{}, fmt.Errorf("settings-file: %w", err)
 	}

@@ -33,7 +33,7 @@ func (o *csvOptions) flags(cmd *cobra.Command) {
 	o.Columns = map[string]sheet.Reading{}
 	f.Var(readingsFlag(o.Columns), "column",
 		fmt.Sprintf("for CSV: read a column as one of %s; may be repeated", sheet.Readings()))
-	f.StringVar(&o.Charset, "charset", "", "for CSV: such as windows-1250")
+	f.StringVar(&o.Charset, "charset", "", "for a file that is not UTF-8: such as windows-1252")
 	f.StringVar(&o.Separator, "separator", "", "for CSV: a character, or tab")
 	f.IntVar(&o.HeaderLine, "header-line", 0, "for CSV: the line with the column names")
 	f.BoolVar(&o.KeepAllRows, "keep-all-rows", false,
@@ -119,9 +119,6 @@ func printDialect(w io.Writer, l *sheet.Layout) {
 
 func printLayout(w io.Writer, l *sheet.Layout) {
 	printDialect(w, l)
-	if l.CharsetLine > 0 {
-		fmt.Fprintf(w, "line %d is not UTF-8; --charset selects another charset\n", l.CharsetLine)
-	}
 	if l.EmptyRows > 0 {
 		fmt.Fprintf(w, "%d empty rows are skipped\n", l.EmptyRows)
 	}

@@ -68,7 +68,7 @@ func (f *firm) fillCollections(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if _, err := owner.Import(ctx, into.ID, strings.NewReader(file)); err != nil {
+		if _, err := owner.Import(ctx, into.ID, strings.NewReader(file), ""); err != nil {
 			return err
 		}
 	}

@@ -22,7 +22,13 @@ type addedFlags struct {
 
 // laterFlags has the releases after 0.7.0, the newest first. TestNewFlagsAreListed keeps it complete.
 // The client of the control socket refuses earlier nodes.
-var laterFlags []addedFlags
+var laterFlags = []addedFlags{{"0.8.0", map[string]string{
+	"account import":  "charset",
+	"alias import":    "charset",
+	"calendar import": "charset",
+	"contact import":  "charset",
+	"switch check":    "charset",
+}}}
 
 // refuseIgnoredFlags fails if the running node would ignore a flag of the command.
 func (c nodeCommands) refuseIgnoredFlags(cmd *cobra.Command, _ []string) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/format/textfile"
 	"trivet/internal/node/policy"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -71,7 +72,11 @@ func readSettingsText(stdin io.Reader, name string) ([]byte, error) {
 		from = f
 	}
 
-	return io.ReadAll(io.LimitReader(from, control.MaxRequest))
+	file, err := io.ReadAll(io.LimitReader(from, control.MaxRequest))
+	if err != nil {
+		return nil, err
+	}
+	return textfile.DecodeSecret(file)
 }
 
 func appliedText(w io.Writer, a manifest.Applied) {

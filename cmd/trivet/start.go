@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/format/textfile"
 	"trivet/internal/feature/founding"
 	"trivet/internal/node/startup"
 	"trivet/node"
@@ -116,7 +116,7 @@ func (st *starter) setUpIfEmpty(ctx context.Context, log *slog.Logger) error {
 			return config.Usagef("leave out node: a member gets a new ID whenever it joins")
 		}
 
-		prepared, err := os.ReadFile(st.Dir.SettingsFile())
+		prepared, err := textfile.ReadFile(st.Dir.SettingsFile())
 		if err != nil && !os.IsNotExist(err) {
 			return err
 		}
@@ -137,7 +137,7 @@ func (st *starter) setUpIfEmpty(ctx context.Context, log *slog.Logger) error {
 // explicitKeys returns a function that reports whether a flag or a prepared node.toml sets a key.
 func (st *starter) explicitKeys(text []byte) (func(key string) bool, error) {
 	var prepared map[string]any
-	err := toml.Unmarshal(bytes.TrimPrefix(text, []byte(config.ByteOrderMark)), &prepared)
+	err := toml.Unmarshal(text, &prepared)
 	return func(key string) bool { return prepared[key] != nil || st.flags.Changed(key) }, err
 }
 

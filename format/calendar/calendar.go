@@ -5,15 +5,12 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
 	"trivet/format/contentline"
 	"trivet/format/recur"
-	"trivet/format/textfile"
 	"trivet/internal/base/lazyregexp"
-	"trivet/storage/message"
 )
 
 // The kinds of component that have a UID and times.
@@ -71,7 +68,7 @@ func Parse(data []byte) (*Calendar, error) {
 	}
 	var r reader
 	for line := range strings.Lines(unfold.Replace(string(data))) {
-		line = strings.Trim(line, "\ufeff\r\n")
+		line = strings.Trim(line, "\ufeff\r\n") // joined files, and stored objects, have byte order marks
 		switch p := parseLine(line); {
 		case p == nil:
 			if len(r.open) > 0 && strings.TrimSpace(line) != "" {
@@ -105,20 +102,6 @@ func tooDense(data []byte) bool {
 		pieces += bytes.Count(data, []byte{separator})
 	}
 	return pieces > free+len(data)/bytesPerPiece
-}
-
-// ReadFile is like [Parse] but accepts any charset and line endings.
-func ReadFile(file io.Reader) (*Calendar, error) {
-	text, err := textfile.NewReader(file, "")
-	if err != nil {
-		return nil, err
-	}
-	data, err := io.ReadAll(text)
-	if err != nil {
-		return nil, err
-	}
-	// Unfold first: a fold inside a multi-byte character must not suggest another charset.
-	return Parse([]byte(message.DecodeCharset("", []byte(unfold.Replace(string(data))))))
 }
 
 var unquotedZone = lazyregexp.New(`;TZID=([^";]*):(\d{8}T\d{6}[\dT,]*) *$`)

@@ -46,7 +46,7 @@ type Rule struct {
 // Read returns the invitation in an iCalendar file, or nil if it has no event. For a series with
 // exceptions it describes the master.
 func Read(file io.Reader) *Invitation {
-	c, err := ReadFile(io.LimitReader(file, maxCalendar))
+	c, err := ReadSent(io.LimitReader(file, maxCalendar))
 	if err != nil || len(c.Components(KindEvent)) == 0 {
 		return nil
 	}

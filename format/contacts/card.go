@@ -63,8 +63,9 @@ const (
 var ErrFormat = errors.New("this is neither vCard nor CSV with a column of email addresses or " +
 	"phone numbers")
 
-// Read calls f for each card of a file, until f fails.
-func Read(file io.Reader, f func(Card) error) error {
+// Read calls f for each card of a file, until f fails. It reads the file twice, so that an ambiguous one fails
+// before its first card; see [textfile] for the charset.
+func Read(file io.ReadSeeker, charset string, f func(Card) error) error {
 	complete := func(c Card) error { return f(c.completed()) }
 
 	stream := bufio.NewReader(file)
@@ -72,16 +73,27 @@ func Read(file io.Reader, f func(Card) error) error {
 		return readCSV(stream, complete)
 	}
 
-	text, err := textfile.NewReader(stream, "")
+	raw, err := textfile.Unchecked(stream)
 	if err != nil {
 		return errors.Join(ErrFormat, err)
 	}
-	head, err := text.Head()
+	head, err := raw.Head()
 	if err != nil {
 		return err
 	}
 	if bytes.Contains(bytes.ToUpper(head), []byte("BEGIN:VCARD")) {
-		return readVCards(text.Reader, text.Charset != "", complete)
+		return readVCardFile(file, raw, charset, complete)
+	}
+
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	if err := textfile.Check(file, charset); err != nil {
+		return err
+	}
+	text, err := textfile.NewReader(file, charset)
+	if err != nil {
+		return err
 	}
 	return readCSV(text, complete)
 }
@@ -90,16 +102,16 @@ func Read(file io.Reader, f func(Card) error) error {
 var ErrNotOneCard = errors.New("expected exactly one complete vCard")
 
 // Parse reads a single vCard.
-func Parse(data []byte) (card *Card, err error) {
+func Parse(data []byte) (card *Card, _ error) {
 	in := bufio.NewReaderSize(bytes.NewReader(data), len(data)+1)
-	err = readVCards(in, false, func(c Card) error {
+	r := vcardReader{in: in, emit: func(c Card) error {
 		if card != nil || c.Problem == Damaged {
 			return ErrNotOneCard
 		}
 		card = new(c.completed())
 		return nil
-	})
-	if card == nil || err != nil {
+	}}
+	if err := r.read(); card == nil || err != nil {
 		return nil, ErrNotOneCard
 	}
 	return card, nil

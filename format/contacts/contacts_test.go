@@ -6,13 +6,12 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/tools/txtar"
 )
 
 func read(file string) (cards string, err error) {
-	err = Read(strings.NewReader(file), func(c Card) error {
+	err = Read(strings.NewReader(file), "", func(c Card) error {
 		cards += fmt.Sprint(c.Name, c.Addresses)
 		if c.Problem != "" {
 			cards += fmt.Sprintf("%s in %d ", c.Problem, c.Line)
@@ -34,9 +33,8 @@ func TestFilesOfPrograms(t *testing.T) {
 	const want = "Jürgen Größer[j@example.org g@example.org]Smith, John; Jr.[s@example.org]"
 	for _, f := range programs(t) {
 		file := string(f.Data)
-		cp1252, _ := charmap.Windows1252.NewEncoder().String(file)
 		utf16, _ := unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder().String(file)
-		for i, variant := range []string{file, "\ufeff" + file, cp1252, utf16,
+		for i, variant := range []string{file, "\ufeff" + file, utf16,
 			strings.TrimSpace(file),
 			strings.ReplaceAll(file, "\n", "\r\n"), strings.ReplaceAll(file, "\n", "\r"),
 			strings.ReplaceAll(file, "=\n", "= \n"), "My contacts\n\n" + file + "\n\n"} {

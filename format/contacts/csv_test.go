@@ -10,7 +10,7 @@ import (
 
 func cardsOf(t *testing.T, file string) (cards []Card) {
 	t.Helper()
-	err := Read(strings.NewReader(file), func(c Card) error {
+	err := Read(strings.NewReader(file), "", func(c Card) error {
 		c.Complete()
 		cards = append(cards, c)
 		return nil

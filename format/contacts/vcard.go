@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"trivet/format/contentline"
+	"trivet/format/textfile"
+	"trivet/internal/base/textutil"
 	"trivet/storage/message"
 )
 
@@ -25,20 +27,52 @@ var binaryProperties = []string{"PHOTO", "LOGO", "SOUND", "KEY", "X-MS-CARDPICTU
 
 // vcardReader parses vCards. Existing libraries neither read version 2.1 nor recover from errors.
 type vcardReader struct {
-	in        *bufio.Reader
-	converted bool // the file is already UTF-8, so CHARSET applies only to encoded values
-	emit      func(Card) error
-	line      int   // lines that were read
-	card      *Card // nil between cards
-	size      int   // of card
+	in   *bufio.Reader
+	emit func(Card) error
+	// undeclared converts a part of a line that declares no charset. It is nil for a card that a client has sent,
+	// which is read as mail is, because nobody can be asked.
+	undeclared func(line int, text []byte) string
+	marked     bool // the file has a byte order mark, so CHARSET applies only to encoded values
+
+	line int   // lines that were read
+	card *Card // nil between cards
+	size int   // of card
 }
 
-func readVCards(in *bufio.Reader, converted bool, emit func(Card) error) error {
-	r := &vcardReader{in: in, converted: converted, emit: emit}
+// readVCardFile converts only the parts of a file that declare no charset, and only after it has unfolded them.
+func readVCardFile(file io.ReadSeeker, raw *textfile.Reader, charset string, emit func(Card) error) error {
+	survey, err := raw.Survey(charset)
+	if err != nil {
+		return err
+	}
+	first := vcardReader{in: raw.Reader, marked: raw.Charset != "", emit: func(Card) error { return nil },
+		undeclared: func(line int, text []byte) string {
+			survey.Add(line, []byte(lineBreaks.Replace(string(text))))
+			return string(text)
+		}}
+	if err := first.read(); err != nil {
+		return err
+	}
+	if err := survey.Err(); err != nil {
+		return err
+	}
+
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	if raw, err = textfile.Unchecked(file); err != nil {
+		return err
+	}
+	second := vcardReader{in: raw.Reader, marked: first.marked, emit: emit,
+		undeclared: func(_ int, text []byte) string { return survey.Text(text) }}
+	return second.read()
+}
+
+func (r *vcardReader) read() error {
 	for inAgent, last := false, ""; ; {
 		begins := r.line + 1
 		line, err := r.unfold()
-		text := strings.Trim(string(line), "\ufeff \t\x1a")
+		text := strings.Trim(string(line), "\ufeff \t\x1a") // joined files, and stored cards, have byte order marks
 		switch begin, end := is(text, "BEGIN:VCARD"), is(text, "END:VCARD"); {
 		case errors.Is(err, io.EOF):
 			return r.end(Damaged)
@@ -84,7 +118,7 @@ func (r *vcardReader) end(problem Problem) error {
 }
 
 func (r *vcardReader) add(text string, line int) {
-	p, ok := parseProperty(text, r.converted)
+	p, ok := r.parseProperty(text, line)
 	if !ok && text != "" && r.card != nil {
 		r.card.omit(fmt.Sprintf("line %d cannot be read, and was left out: %.40q", line, text))
 	}
@@ -136,11 +170,12 @@ func (r *vcardReader) unfold() (line []byte, err error) {
 var lineBreaks = strings.NewReplacer("\r\n", `\n`, "\n", `\n`, "\r", `\n`)
 
 // parseProperty reads a line, and decodes its text.
-func parseProperty(line string, converted bool) (p *contentline.Property, ok bool) {
+func (r *vcardReader) parseProperty(line string, number int) (p *contentline.Property, ok bool) {
 	if p = contentline.Parse(line); p == nil || p.Name == "BEGIN" || p.Name == "END" {
 		return nil, false
 	}
 	nameParams(p)
+	r.convertParams(p, number)
 	if slices.Contains(binaryProperties, p.Name) {
 		if isBase64(p) {
 			p.SetParam("ENCODING", "b").Value = strings.Join(strings.Fields(p.Value), "")
@@ -156,11 +191,38 @@ func parseProperty(line string, converted bool) (p *contentline.Property, ok boo
 		return p, true
 	case isBase64(p):
 		value, err = base64.StdEncoding.AppendDecode(nil, bytes.Join(bytes.Fields(value), nil))
-	case converted:
+	case r.marked:
 		charset = ""
 	}
-	p.Value = lineBreaks.Replace(message.DecodeCharset(charset, value))
+	p.Value = lineBreaks.Replace(r.convert(number, charset, value))
 	return p.SetParam("ENCODING").SetParam("CHARSET"), err == nil
+}
+
+// convert returns a value of a line as text.
+func (r *vcardReader) convert(line int, declared string, value []byte) string {
+	if r.undeclared == nil {
+		return message.DecodeCharset(declared, value)
+	}
+	if text, ok := textfile.Declared(declared, value); ok {
+		return text
+	}
+	return r.undeclared(line, value)
+}
+
+// convertParams converts the parameters in a file, such as the label of an address.
+func (r *vcardReader) convertParams(p *contentline.Property, line int) {
+	declared := p.Param("CHARSET")
+	if r.marked {
+		declared = ""
+	}
+
+	for _, param := range p.Params {
+		for i, value := range param.Values {
+			if r.undeclared != nil && !textutil.IsASCII(value) {
+				param.Values[i] = r.convert(line, declared, []byte(value))
+			}
+		}
+	}
 }
 
 func isBase64(p *contentline.Property) bool {

@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json/jsontext"
 	"errors"
@@ -37,6 +38,7 @@ type jsonFile struct {
 	isResult bool           // its records are arrays
 	inArray  bool
 	list     string // see [Dialect].List
+	charset  string
 }
 
 // newJSONReader returns a reader of JSON. Unless the keys are given, it first reads the whole file to find them.
@@ -53,7 +55,7 @@ func newJSONReader(file io.Reader, d Dialect, keys []string) (*Reader, error) {
 		return nil, err
 	}
 
-	r := &Reader{Dialect: Dialect{Charset: "utf-8", JSON: true, List: d.List}, next: f.next}
+	r := &Reader{Dialect: Dialect{Charset: f.charset, JSON: true, List: d.List}, next: f.next}
 	r.unread(record{fields: f.keys})
 	return r, nil
 }
@@ -69,6 +71,7 @@ func openJSON(file io.Reader, d Dialect, keys []string) (*jsonFile, error) {
 	}
 
 	f := &jsonFile{limit: io.LimitedReader{R: text, N: maxRecord}, keys: keys, fields: map[string]int{}, list: d.List}
+	f.charset = cmp.Or(text.Charset, "utf-8")
 	f.isResult = d.List == "" && exportedResult.MatchString(string(head))
 	f.in = jsontext.NewDecoder(&f.limit)
 	for i, key := range keys {

@@ -66,10 +66,9 @@ type Options struct {
 // Layout describes how a file is read.
 type Layout struct {
 	Dialect
-	CharsetLine int      `json:"charset_line,omitempty"` // the first non-UTF-8 line, if any
-	Rows        int      `json:"rows"`
-	EmptyRows   int      `json:"empty_rows"` // left out
-	Columns     []Column `json:"columns"`    // without those that have neither name nor cells
+	Rows      int      `json:"rows"`
+	EmptyRows int      `json:"empty_rows"` // left out
+	Columns   []Column `json:"columns"`    // without those that have neither name nor cells
 	// Skipped lists the rows below the header that are not counted in Rows, in line order.
 	Skipped []SkippedRow `json:"skipped_rows"`
 	// Suspects lists the rows that are kept, though they may be totals, up to [MaxSkipped].
@@ -166,7 +165,7 @@ func (l *Layout) Appends() bool { return len(l.given.Types) > 0 }
 
 // Guessed reports whether the layout involved a guess that the user should review.
 func (l *Layout) Guessed() bool {
-	return l.CharsetLine != 0 || l.HeaderLine > max(l.given.HeaderLine, 1) || l.EmptyRows > 0 ||
+	return l.HeaderLine > max(l.given.HeaderLine, 1) || l.EmptyRows > 0 ||
 		len(l.Skipped) > 0 || len(l.Suspects) > 0 || l.Suspect.Line+l.SuspectHeader.Line != 0 || l.renamed ||
 		slices.ContainsFunc(l.Notes, Note.needsReview) ||
 		slices.ContainsFunc(l.Columns, func(c Column) bool {
@@ -224,7 +223,7 @@ func inspect(file io.Reader, o Options) (*Layout, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.Dialect, l.CharsetLine, l.EmptyRows = r.Dialect, r.CharsetLine, r.EmptyRows
+	l.Dialect, l.EmptyRows = r.Dialect, r.EmptyRows
 	l.emptyTexts = o.AllTypes && !r.overquoted && len(header) > 1
 	l.decide(header, guesses)
 	if len(l.Columns) == 0 {

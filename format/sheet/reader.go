@@ -9,12 +9,10 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode/utf8"
 
 	"trivet/format/textfile"
 	"trivet/internal/base/csvfile"
 	"trivet/internal/base/xlsx"
-	"trivet/storage/message"
 )
 
 // Limits of a file.
@@ -50,9 +48,8 @@ func (d Dialect) isExact() bool { return d.Lossless || d.JSON }
 // Reader reads the records of a file, from its header on.
 type Reader struct {
 	Dialect
-	CharsetLine int   // the first line read as Windows-1252 because it is not UTF-8, or 0
-	EmptyRows   int   // empty rows skipped so far
-	MaxRecord   int64 // bytes; it may be lowered
+	EmptyRows int   // empty rows skipped so far
+	MaxRecord int64 // bytes; it may be lowered
 
 	next  func() (record, error)
 	width int        // number of header fields
@@ -91,7 +88,12 @@ func NewReader(file io.Reader, d Dialect) (*Reader, error) {
 	case d.Lossless && (cmp.Or(d.Separator, ",") != "," || cmp.Or(strings.ToLower(d.Charset), "utf-8") != "utf-8" || d.HeaderLine > 1 || d.NoHeader):
 		return nil, errors.New("lossless CSV has commas, UTF-8 and no title; if another program saved it, take .lossless out of its name")
 	case d.Lossless:
-		return newLosslessReader(stream), nil
+		return newLosslessReader(textfile.Unmarked(stream)), nil
+	}
+	if seeker, ok := file.(io.Seeker); ok { // a charset needs a first pass, for which a stream would be copied
+		if _, err := seeker.Seek(-int64(stream.Buffered()), io.SeekCurrent); err == nil {
+			return newCSVReader(file, d)
+		}
 	}
 	return newCSVReader(stream, d)
 }
@@ -178,13 +180,6 @@ func (r *Reader) nextCSV() (record, error) {
 			return row, fmt.Errorf("text follows the code block that ends in line %d; remove it", row.line)
 		}
 		return row, io.EOF
-	}
-
-	for i, field := range row.fields {
-		if !utf8.ValidString(field) {
-			row.fields[i] = message.DecodeRaw("", field)
-			r.Charset, r.CharsetLine = "windows-1252", cmp.Or(r.CharsetLine, row.line)
-		}
 	}
 	return row, nil
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 )
 
@@ -40,9 +39,8 @@ func TestFilesOfPrograms(t *testing.T) {
 	} {
 		with := func(s string) string { return strings.ReplaceAll(s, "_", c.separator) }
 		file := with("name_sum_day\n") + c.rows
-		cp1252, _ := charmap.Windows1252.NewEncoder().String(file)
 		utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(file)
-		for _, variant := range []string{file, "\ufeff" + file, cp1252, utf16, utf16[2:],
+		for _, variant := range []string{file, "\ufeff" + file, utf16,
 			strings.ReplaceAll(file, "\n", "\r\n"), strings.ReplaceAll(file, "\n", "\r"),
 			"Sales\n" + file, with("Sales__\n__\n") + file,
 			with("Account_12\nAs of_today\n\n") + file,
@@ -117,12 +115,12 @@ func TestSerialDates(t *testing.T) {
 }
 
 func TestOptions(t *testing.T) {
-	const file = "a;b;A\n1,234;1.2.2026;\xb3\n"
+	const file = "a;b;A\n1,234;1.2.2026;³\n"
 	for want, o := range map[string]Options{
 		"1,234|2026-02-01|³":    {},
 		"1234|1.2.2026":         {Columns: map[string]Reading{"a": DecimalPoint, "b": Text}},
 		"1,234|1.2.2026":        {Types: map[string]string{"b": "VARCHAR(10)"}},
-		"|ł":                    {Dialect: Dialect{Charset: "windows-1250"}},
+		"|³":                    {Dialect: Dialect{Charset: "windows-1250"}},
 		"line 2, column A_3":    {Columns: map[string]Reading{"A_3": DayFirst}},
 		`no column "c"`:         {Columns: map[string]Reading{"c": Text}},
 		`"money" is not one of`: {Columns: map[string]Reading{"a": "money"}},

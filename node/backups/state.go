@@ -10,12 +10,12 @@ import (
 	"io"
 	"math"
 	"net/http"
-	"os"
 	"slices"
 	"strconv"
 	"time"
 
 	"trivet/backup"
+	"trivet/format/textfile"
 	"trivet/internal/base/crypt"
 	"trivet/internal/storage/pagepatch"
 	"trivet/node/control"
@@ -132,7 +132,7 @@ func (s nodeState) about(ctx context.Context, in stateRequest) (a stateAbout, er
 	if a.Sealed, err = s.Store.Machine().SealedPacks(); err != nil {
 		return a, err
 	}
-	file, err := os.ReadFile(s.Dir.SettingsFile())
+	file, err := textfile.ReadFile(s.Dir.SettingsFile())
 	if err != nil {
 		return a, err
 	}

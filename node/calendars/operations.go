@@ -26,6 +26,8 @@ type Request struct {
 	Source     migrate.Source    `json:"source,omitzero"`
 	Off        bool              `json:"off,omitempty"`
 	Version    int64             `json:"version,omitempty"`
+	// Charset is that of an imported file that is not UTF-8.
+	Charset string `json:"charset,omitempty"`
 	// Invitations makes the calendar receive the account's invitations.
 	Invitations bool `json:"invitations,omitempty"`
 	// Silent removes a calendar without cancelling or declining its meetings.

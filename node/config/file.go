@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +12,7 @@ import (
 	"github.com/agnivade/levenshtein"
 	"github.com/pelletier/go-toml/v2"
 
+	"trivet/format/textfile"
 	"trivet/internal/base/tomlflag"
 )
 
@@ -28,11 +28,12 @@ func (s *Settings) ReadFile(path string) error {
 	return s.Read(data, path)
 }
 
-// ByteOrderMark is the UTF-8 BOM that some Windows editors put at the start of a file.
-const ByteOrderMark = "\ufeff"
-
 // Read applies the settings in data, the contents of a node.toml. path is used only in errors.
 func (s *Settings) Read(data []byte, path string) error {
+	data, err := textfile.DecodeSecret(data)
+	if err != nil {
+		return fmt.Errorf("read settings %s: %w", path, err)
+	}
 	values, err := parseFile(data)
 	if err != nil {
 		return fmt.Errorf("read settings %s: %w", path, err)
@@ -56,7 +57,6 @@ func (s *Settings) Read(data []byte, path string) error {
 }
 
 func parseFile(data []byte) (values map[string]any, err error) {
-	data = bytes.TrimPrefix(data, []byte(ByteOrderMark))
 	if err := toml.Unmarshal(data, &values); err != nil {
 		return nil, errors.New(tomlflag.Describe(err, data))
 	}

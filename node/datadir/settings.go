@@ -3,13 +3,13 @@ package datadir
 import (
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 
 	"github.com/spf13/pflag"
 
+	"trivet/format/textfile"
 	"trivet/node/config"
 )
 
@@ -25,7 +25,7 @@ func (d Dir) SaveListener(name, address string) (config.ListenMap, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := os.ReadFile(path)
+	text, err := textfile.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func (d Dir) DropRemovedVariables(flags *pflag.FlagSet, listen config.ListenMap)
 	if err != nil {
 		return nil, err
 	}
-	text, err := os.ReadFile(path)
+	text, err := textfile.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

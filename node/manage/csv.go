@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"bytes"
 	"context"
 	"encoding/csv"
 	"errors"
@@ -11,7 +12,9 @@ import (
 	"strings"
 	"unicode"
 
+	"trivet/format/textfile"
 	"trivet/internal/base/lazyregexp"
+	"trivet/internal/base/xlsx"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/journal"
@@ -19,7 +22,8 @@ import (
 
 // ImportRequest is the request of `account import`: a CSV file of accounts.
 type ImportRequest struct {
-	CSV []byte `json:"csv" cli:"file" help:"address, name, password, disabled, quota, …"`
+	CSV     []byte `json:"csv" cli:"file" help:"address, name, password, disabled, quota, …"`
+	Charset string `json:"charset" help:"for a file that is not UTF-8: such as windows-1252"`
 	BulkOptions
 	SkipInvalid bool `json:"skip_invalid" help:"import the valid rows even if others are invalid"`
 }
@@ -170,6 +174,9 @@ func (in ImportRequest) Accounts() (readable []Wanted, err error) {
 
 // rows parses the CSV file. Errors never quote a cell, because a misplaced one may be a password.
 func (in strictImport) rows() (all []Wanted, h header, err error) {
+	if in.CSV, err = in.text(); err != nil {
+		return nil, h, err
+	}
 	r, h, err := findHeader(in.CSV)
 	if err != nil {
 		return in.passwdRows(err)
@@ -195,6 +202,19 @@ func (in strictImport) rows() (all []Wanted, h header, err error) {
 			all = append(all, w)
 		}
 	}
+}
+
+// text returns the file in UTF-8, unless it is a workbook. Its error quotes no line, which may have a password.
+func (in ImportRequest) text() ([]byte, error) {
+	if bytes.HasPrefix(in.CSV, []byte(xlsx.Signature)) {
+		return in.CSV, nil
+	}
+
+	text, err := textfile.Convert(in.CSV, in.Charset)
+	if errors.Is(err, textfile.ErrBinary) {
+		return in.CSV, nil // the reader of tables says what to do
+	}
+	return text, textfile.Conceal(err)
 }
 
 // passwdRows reads a file that is no table. noTable is the reason.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/format/textfile"
 	"trivet/internal/base/textutil"
 	"trivet/internal/feature/correction"
 	"trivet/internal/feature/correction/state"
@@ -29,8 +30,9 @@ var ImportAliases = control.Spec[AliasImport, AliasesImported]{Name: "alias.impo
 // The request and the result of [ImportAliases].
 type (
 	AliasImport struct {
-		File   []byte `json:"file" cli:"file" help:"the table as text"`
-		DryRun bool   `json:"dry_run" help:"only show what would change"`
+		File    []byte `json:"file" cli:"file" help:"the table as text"`
+		Charset string `json:"charset" help:"for a file that is not UTF-8: such as windows-1252"`
+		DryRun  bool   `json:"dry_run" help:"only show what would change"`
 	}
 	AliasesImported struct {
 		DryRun    bool            `json:"dry_run"`
@@ -75,7 +77,10 @@ type virtualImport struct {
 // importAliases takes over each entry that it can, and names the others. It replaces nothing that was chosen here.
 func (d *Directory) importAliases(ctx context.Context, in AliasImport) (AliasesImported, error) {
 	const op = "import the table"
-	written, err := virtual.Read(bytes.NewReader(in.File))
+	written, err := virtual.Read(bytes.NewReader(in.File), in.Charset)
+	if err != nil && !errors.Is(err, textfile.ErrBinary) {
+		return AliasesImported{}, control.Invalid(op, "%v", err)
+	}
 	if err != nil || len(written) == 0 {
 		return AliasesImported{}, control.Invalid(op, "%v; give the text file, not its .db", cmp.Or(err, errors.New("it has no entries")))
 	}

@@ -10,11 +10,11 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
+	"trivet/format/textfile"
 	"trivet/internal/base/opening"
 	"trivet/internal/base/tomlflag"
 	"trivet/internal/feature"
 	mailpart "trivet/internal/mail/part"
-	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/internal/operator"
 	"trivet/node/journal"
@@ -290,7 +290,11 @@ func (a *Applier) applySettings(ctx context.Context, in Request) (Applied, error
 func (a *Applier) plan(ctx context.Context, text string) (Applied, error) {
 	var wanted settingsText
 	var keys given
-	text = strings.TrimPrefix(text, config.ByteOrderMark)
+	decoded, err := textfile.DecodeSecret([]byte(text))
+	if err != nil {
+		return Applied{}, &storage.Error{Op: "apply settings", Kind: storage.KindInvalid, Err: err}
+	}
+	text = string(decoded)
 	d := toml.NewDecoder(strings.NewReader(text)).DisallowUnknownFields()
 	if err := cmp.Or(d.Decode(&wanted), toml.Unmarshal([]byte(text), &keys)); err != nil {
 		return Applied{}, &storage.Error{

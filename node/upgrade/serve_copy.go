@@ -6,12 +6,12 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"syscall"
 	"time"
 
+	"trivet/format/textfile"
 	"trivet/internal/base/lazyregexp"
 	"trivet/internal/node/answers"
 	"trivet/node/cluster"
@@ -32,7 +32,7 @@ var settingsOfCopy = lazyregexp.New(`^(node|hostname|disk-reserve|sql-[a-z-]+) =
 
 // trimSettings removes the settings that no answer depends on, such as the original's certificates and addresses.
 func trimSettings(dir datadir.Dir) error {
-	text, err := os.ReadFile(dir.SettingsFile())
+	text, err := textfile.ReadFile(dir.SettingsFile())
 	if err != nil {
 		return err
 	}

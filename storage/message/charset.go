@@ -1,7 +1,6 @@
 package message
 
 import (
-	"bytes"
 	"io"
 	"strings"
 	"unicode/utf8"
@@ -62,44 +61,17 @@ func DecodeCharset(label string, text []byte) string {
 
 // CharsetReader returns a reader that converts r to UTF-8, as [DecodeCharset] does.
 func CharsetReader(label string, r io.Reader) io.Reader {
-	d := charsetDecoder(label)
-	if _, lenient := d.(lenientUTF8); lenient {
-		return &lenientReader{r: r}
-	}
-	return transform.NewReader(r, d)
+	return transform.NewReader(r, charsetDecoder(label))
 }
-
-// lenientReader applies [lenientUTF8] to a stream. For speed it passes valid UTF-8 through, and
-// starts transforming at the first read with an invalid or incomplete character.
-type lenientReader struct {
-	r           io.Reader
-	transformed bool
-}
-
-// Read implements io.Reader.
-func (l *lenientReader) Read(p []byte) (int, error) {
-	n, err := l.r.Read(p)
-	if l.transformed || utf8.Valid(p[:n]) {
-		return n, err
-	}
-	rest := l.r
-	if err != nil {
-		rest = endedReader{err}
-	}
-	l.r, l.transformed = transform.NewReader(io.MultiReader(bytes.NewReader(bytes.Clone(p[:n])), rest), lenientUTF8{}), true
-	return l.r.Read(p)
-}
-
-// endedReader returns the error with which the underlying reader ended.
-type endedReader struct{ err error }
-
-func (e endedReader) Read([]byte) (int, error) { return 0, e.err }
 
 // lenientUTF8 copies valid UTF-8, and decodes all other bytes as Windows-1252.
 type lenientUTF8 struct{ transform.NopResetter }
 
 // Transform implements transform.Transformer.
 func (lenientUTF8) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	if len(src) <= len(dst) && utf8.Valid(src) {
+		return copy(dst, src), len(src), nil
+	}
 	for nSrc < len(src) {
 		if nDst+utf8.UTFMax > len(dst) {
 			return nDst, nSrc, transform.ErrShortDst

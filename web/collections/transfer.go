@@ -44,7 +44,7 @@ func (p *page) importFile() error {
 	if groupware.IsDefault(p.One.Collection) {
 		bring = p.User.ImportByName
 	}
-	result, err := bring(p.Context(), p.One.ID, file)
+	result, err := bring(p.Context(), p.One.ID, file, "")
 	_, _ = io.Copy(io.Discard, p.Body) // browsers read the response only after sending everything
 	return p.report(result, err)
 }

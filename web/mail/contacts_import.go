@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"trivet/format/contacts"
+	"trivet/format/textfile"
 	"trivet/storage"
 	"trivet/storage/collection"
 	"trivet/web"
@@ -52,7 +53,13 @@ func (m *Room) importContacts(
 	for _, c := range kept {
 		in.names[c.Address], in.hidden[c.Address] = c.Name, c.Hidden
 	}
-	switch err := contacts.Read(file, in.add); {
+	twice, done, err := textfile.Seekable(file, "")
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+
+	switch err := contacts.Read(twice, "", in.add); {
 	case errors.Is(err, contacts.ErrFormat), err == nil && len(in.people) == 0:
 		return in, web.Refusal(storage.KindInvalid, "mail.problem-vcard")
 	case err != nil:
@@ -72,7 +79,7 @@ func (m *Room) importCards(r *http.Request, v *web.Visit, file io.Reader) (*book
 		return nil, err
 	}
 
-	done, err := user.Import(r.Context(), book.ID, file)
+	done, err := user.Import(r.Context(), book.ID, file, "")
 	return &bookImport{Whole: true, Found: done.Found, Imported: done.Saved(), Already: done.Unchanged, Skipped: done.Skipped,
 		Problems: append(done.Problems, done.Notes...)}, err
 }

@@ -18,11 +18,12 @@ import (
 )
 
 func (c commands) importCommand() *cobra.Command {
-	var into, user string
+	var into, user, charset string
 	cmd := c.command("import ADDRESS SOURCE",
 		"Import a file, or from the URL of another server with its password on standard input", 2,
 		func(cmd *cobra.Command, in calendars.Request, args []string) error {
 			in.Name, in.Source.User = into, cmp.Or(user, in.Address)
+			in.Charset = charset
 			bring := c.importFile
 			if strings.HasPrefix(args[1], "https://") || strings.HasPrefix(args[1], "http://") {
 				bring = c.pull
@@ -35,6 +36,7 @@ func (c commands) importCommand() *cobra.Command {
 		})
 	cmd.Flags().StringVar(&into, "into", "",
 		"name of "+c.noun+" for a file; empty: the default one, or those that a ZIP file names")
+	cmd.Flags().StringVar(&charset, "charset", "", "for a file that is not UTF-8: such as windows-1252")
 	cmd.Flags().StringVar(&user, "user", "",
 		"user name at the server; empty: the account's address")
 	return cmd
@@ -55,8 +57,8 @@ func (c commands) pull(
 	cmd *cobra.Command, in calendars.Request, url string,
 ) (out groupware.Imported, err error) {
 	in.Source.URL = url
-	if in.Name != "" {
-		return out, cli.UsageOf(cmd, errors.New("--into is for files only"))
+	if in.Name != "" || in.Charset != "" {
+		return out, cli.UsageOf(cmd, errors.New("--into and --charset are for files only"))
 	}
 	if in.Source.Password, err = c.ReadPasswordLine(); err == nil {
 		err = control.NewClient(c.Dir).Do(cmd.Context(), calendars.Subject(c.kind)+".pull", in,

@@ -60,9 +60,7 @@ type Reader struct {
 
 // NewReader returns a reader of a file.
 func NewReader(file io.Reader) *Reader {
-	r := &Reader{in: bufio.NewReader(file)}
-	r.skip("\ufeff")
-	return r
+	return &Reader{in: bufio.NewReader(file)}
 }
 
 // Next returns a record with the line on which it begins, or io.EOF.

@@ -31,8 +31,8 @@ var (
 const maxLine = 1 << 20
 
 // Read returns the entries of a table. A line that begins with white space continues the one before it.
-func Read(file io.Reader) (entries []Entry, _ error) {
-	text, err := textfile.NewReader(file, "")
+func Read(file io.Reader, charset string) (entries []Entry, _ error) {
+	text, err := textfile.NewReader(file, charset)
 	if err != nil {
 		return nil, err
 	}

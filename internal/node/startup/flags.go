@@ -1,7 +1,6 @@
 package startup
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +11,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"github.com/spf13/pflag"
 
+	"trivet/format/textfile"
 	"trivet/internal/base/lazyregexp"
 	"trivet/internal/base/tomlflag"
 	"trivet/internal/feature/encryption"
@@ -96,8 +96,11 @@ func fillFromFile(flags *pflag.FlagSet, path string, strict bool) error {
 		return err
 	}
 
+	if text, err = textfile.DecodeSecret(text); err != nil {
+		return err
+	}
+
 	var values map[string]any
-	text = bytes.TrimPrefix(text, []byte(config.ByteOrderMark))
 	err = toml.Unmarshal(text, &values)
 	if syntax, is := errors.AsType[*toml.DecodeError](err); is {
 		line, _ := syntax.Position()

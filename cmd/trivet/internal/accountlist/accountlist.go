@@ -3,9 +3,9 @@ package accountlist
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"fmt"
-	"os"
 	"strings"
 	"unicode"
 
@@ -19,13 +19,11 @@ type Entry struct{ Account, User string }
 
 // Read reads lines of "ADDRESS [USER]", also as a spreadsheet saves two such columns.
 func Read(path string) (list []Entry, _ error) {
-	file, err := os.Open(path)
+	file, err := textfile.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-
-	text, err := textfile.NewReader(file, "")
+	text, err := textfile.NewReader(bytes.NewReader(file), "")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

@@ -1,15 +1,14 @@
 package cmd
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 
 	"github.com/pelletier/go-toml/v2"
 
+	"trivet/format/textfile"
 	"trivet/internal/feature/encryption"
 	"trivet/node/config"
 	"trivet/node/datadir"
@@ -22,7 +21,7 @@ func saveSource(dir datadir.Dir, source encryption.Source) error {
 	if err != nil {
 		return err
 	}
-	text, err := os.ReadFile(path)
+	text, err := textfile.ReadFile(path)
 	if err != nil || names(text, source) {
 		return err
 	}
@@ -53,7 +52,7 @@ func withSource(text []byte, source encryption.Source) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text = append(line, sourceLine.ReplaceAll(bytes.TrimPrefix(text, []byte(config.ByteOrderMark)), nil)...)
+	text = append(line, sourceLine.ReplaceAll(text, nil)...)
 	if !names(text, source) {
 		return nil, errors.New("its form is too unusual to edit")
 	}

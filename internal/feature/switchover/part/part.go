@@ -25,7 +25,8 @@ var Check = control.Spec[Request, Comparison]{Name: "switch.check", Args: "FILE"
 // The request and the result of [Check].
 type (
 	Request struct {
-		File []byte `json:"file" cli:"file" help:"the file 'recipients' that the script has collected"`
+		File    []byte `json:"file" cli:"file" help:"the file 'recipients' that the script has collected"`
+		Charset string `json:"charset" help:"for a file that is not UTF-8: such as windows-1252"`
 	}
 	Comparison struct {
 		Addresses []Address `json:"addresses"`
@@ -62,7 +63,7 @@ func Feature(store *storage.Store) feature.Part {
 }
 
 func (c checker) check(ctx context.Context, in Request) (out Comparison, _ error) {
-	entries, err := virtual.Read(bytes.NewReader(in.File))
+	entries, err := virtual.Read(bytes.NewReader(in.File), in.Charset)
 	if err = cmp.Or(err, checkForm(entries)); err != nil {
 		return out, control.Invalid("compare the addresses", "%v; give the file 'recipients' that the script has collected", err)
 	}
