@@ -219,7 +219,7 @@ func TestImportOfAnArchive(t *testing.T) {
 			"SUMMARY:Gr\xfc\xdfe aus K\xf6ln"))
 	}
 	f.Must(archive.Close())
-	r, err := f.ann.Import(f.ctx, f.calendar, &file, "")
+	r, err := f.ann.Import(f.ctx, f.calendar, &file, "windows-1252")
 	o, _ := f.ann.Event(f.ctx, "b.ICS")
 	if err != nil || r.Added != 2 || o.Title != "Grüße aus Köln" {
 		t.Errorf("%+v, %q, %v", r, o.Title, err)
