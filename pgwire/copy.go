@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"trivet/internal/base/ahead"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/types"
@@ -232,7 +233,7 @@ func (s *session) copyIn(ctx context.Context, c *copyCommand) (count int64, err 
 func (c *copyCommand) insertAll(rows *batch, data io.Reader) (count int64, err error) {
 	chunks := c.newReader(rows.e.session, rows.columns, data).chunks(rows.maxRows)
 	if rows.maxRows > 1 {
-		chunks = readAhead(chunks)
+		chunks = ahead.Read(chunks, aheadChunks, batchBytes, func(c chunk) int { return c.bytes })
 	}
 
 	for chunk := range chunks {

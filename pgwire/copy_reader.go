@@ -2,14 +2,11 @@ package pgwire
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
 	"maps"
-
-	"golang.org/x/sync/semaphore"
 
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/pgsql/bind"
@@ -133,45 +130,3 @@ func (r *copyReader) chunks(most int) iter.Seq[chunk] {
 // aheadChunks limits the chunks that are read ahead. With one, the reader and the inserter would take
 // turns, because waking a goroutine on another core takes about as long as a chunk.
 const aheadChunks = 16
-
-// readAhead produces chunks in a goroutine while earlier ones are used, up to batchBytes of them or one
-// large chunk. The goroutine ends with the loop, which also gets its panic.
-func readAhead(chunks iter.Seq[chunk]) iter.Seq[chunk] {
-	return func(yield func(chunk) bool) {
-		ready := make(chan chunk, aheadChunks)
-		budget := semaphore.NewWeighted(batchBytes)
-		ctx, stop := context.WithCancel(context.Background())
-		var panicked any
-
-		go func() {
-			defer close(ready)
-			defer func() { panicked = recover() }()
-			for c := range chunks {
-				if budget.Acquire(ctx, c.weight()) != nil {
-					return
-				}
-				ready <- c
-			}
-		}()
-
-		defer func() {
-			stop()
-			for range ready {
-			}
-			if panicked != nil {
-				panic(panicked)
-			}
-		}()
-
-		for c := range ready {
-			if !yield(c) {
-				return
-			}
-			budget.Release(c.weight())
-		}
-	}
-}
-
-// weight returns the chunk's share of the budget of [readAhead]. It is capped, or a large chunk would wait
-// forever.
-func (c chunk) weight() int64 { return int64(min(c.bytes, batchBytes)) }

@@ -20,12 +20,13 @@ import (
 // csvFlags lists the import and export flags that apply only to CSV.
 var csvFlags = []string{"column", "charset", "separator", "header-line", "dry-run", "spreadsheet",
 	"keep-all-rows", "skip-totals", "skip-invalid", "lossless", "all-types", "null", "sheet", "as-shown",
-	"as-console", "no-header", "pad-rows", "omit", "widen", "century", "zone", "list"}
+	"as-console", "no-header", "pad-rows", "omit", "widen", "century", "zone", "list", "existing"}
 
 // csvOptions holds the flags that override the detected layout of a CSV file.
 type csvOptions struct {
 	sheet.Options
-	dryRun bool
+	dryRun   bool
+	existing importtrial.Existing
 }
 
 func (o *csvOptions) flags(cmd *cobra.Command) {
@@ -61,6 +62,8 @@ func (o *csvOptions) flags(cmd *cobra.Command) {
 	f.StringArrayVar(&o.Nulls, "null", nil, "for CSV: a text that stands for NULL in every column; may be repeated")
 	f.StringVar(&o.Sheet, "sheet", "", "for a workbook: the sheet, if several have values")
 	f.StringVar(&o.List, "list", "", "for JSON: the key of the list whose objects are the rows, such as orders or data.orders")
+	f.TextVar(&o.existing, "existing", importtrial.Existing(""),
+		"`WHAT` becomes of rows that the table has already: add, skip or, with a key, replace")
 	f.BoolVar(&o.dryRun, "dry-run", false, "for a table: try the import, keep nothing, and show what the table would hold")
 }
 

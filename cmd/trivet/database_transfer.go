@@ -121,7 +121,7 @@ func (c databaseCommands) databaseImportCommand() *cobra.Command {
 func (c databaseCommands) importDatabase(
 	ctx context.Context, o transferOptions, path, password string,
 ) (err error) {
-	file := sqlfile.File{Path: path, Format: o.format, Table: o.table}
+	file := sqlfile.File{Path: path, Format: o.format, Table: o.table, Existing: o.csv.existing}
 	target := sqlTarget(c.Invocation, o.sqlOptions, password)
 	target.Mail = false // the file may be somebody else's
 
@@ -136,6 +136,9 @@ func (c databaseCommands) importDatabase(
 		}
 		if o.csv.dryRun {
 			result := dryRun{file.Layout, target.Try(ctx, file, o.parts)}
+			if e := result.Trial.Existing; e != nil && file.Existing == "" {
+				return errors.Join(c.Print(result, result.print), e)
+			}
 			return c.Print(result, result.print)
 		}
 
@@ -176,10 +179,9 @@ func tableCount(n int) string {
 func printCopied(c *cli.Invocation, r transfer.Copied) error {
 	err := c.Print(r, func(w io.Writer) {
 		fmt.Fprintf(w, "%d rows of %s are in %s\n", r.Rows, tableCount(r.Tables), r.Database)
-		if r.MayRepeat && r.Already == 0 {
-			fmt.Fprintf(w, "Found %d: %d imported, %d skipped.\n", r.Found, r.Imported, r.Skipped)
-		} else {
-			cli.PrintBalance(w, r.Imported, r.Already, r.Skipped)
+		cli.PrintBalance(w, r.Imported, r.Already, r.Skipped)
+		if r.Replaced > 0 {
+			fmt.Fprintf(w, "%d of them replaced rows with the same key\n", r.Replaced)
 		}
 		if r.Layout != nil {
 			printSkipped(w, r.Layout)

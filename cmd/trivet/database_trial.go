@@ -73,9 +73,6 @@ func (d dryRun) print(w io.Writer) {
 	case d.Trial.Tried == d.Rows && d.Trial.Problem == "":
 		fmt.Fprintln(w, "all rows were tried, and nothing was saved")
 	}
-	if d.Trial.NotCompared {
-		fmt.Fprintln(w, "the table is too large to tell whether it has some of these rows already")
-	}
 	if d.Trial.Triggers {
 		fmt.Fprintln(w, "what the table's triggers change afterwards may be missing here")
 	}
@@ -184,10 +181,6 @@ func findingsOf(l *sheet.Layout, r *importtrial.Report) (all []string) {
 	}
 	for _, name := range r.Unknown {
 		all = append(all, fmt.Sprintf("%s: the table has no such column; --omit %q leaves it out", name, name))
-	}
-
-	if r.Equal > 0 {
-		all = append(all, importwarning.EqualRows(r).String())
 	}
 
 	all = append(all, refusalsOf(l, r)...)

@@ -20,7 +20,7 @@ import (
 )
 
 // localFlags has, by command, the unreleased flags that work with every node. "*" stands for all.
-var localFlags = map[string]string{"cluster join": "*", "demo": "*", "restore": "plain keep-closed", "serve": "*", "setup": "*", "start": "*", "upgrade": "*",
+var localFlags = map[string]string{"cluster join": "*", "database import": "existing", "demo": "*", "restore": "plain keep-closed", "serve": "*", "setup": "*", "start": "*", "upgrade": "*",
 	"spam sender block": "forged", "spam sender reject": "forged"}
 
 // releasedFlags returns the flags of the last release by their commands.

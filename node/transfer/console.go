@@ -79,7 +79,7 @@ func (f ConsoleFiles) Import(
 	}
 	err = in.Run(ctx, sqlfile.Local(session), from.Parts, Silent{})
 	imported, already, _ := in.Balance()
-	return sql.Copied{Tables: in.Size().Tables, Rows: imported + already, Already: already, MayRepeat: in.MayRepeat()}, err
+	return sql.Copied{Tables: in.Size().Tables, Rows: imported + already, Already: already}, err
 }
 
 // Try reports what the import of a table's file would do, for the console's preview.
@@ -93,13 +93,14 @@ func (f ConsoleFiles) Try(ctx context.Context, session storage.SQLSession, from 
 
 func (f ConsoleFiles) imported(from sql.File) sqlfile.File {
 	return sqlfile.File{
-		Path:    from.Path,
-		Format:  from.Format,
-		Table:   from.Table,
-		Layout:  from.Layout,
-		Replace: from.Replace,
-		Scratch: filepath.Dir(from.Path),
-		Most:    max(min(maxScratch, f.replica.Store.SQLEngine().Disk.Available()/2), 1),
+		Path:     from.Path,
+		Format:   from.Format,
+		Table:    from.Table,
+		Layout:   from.Layout,
+		Replace:  from.Replace,
+		Existing: from.Existing,
+		Scratch:  filepath.Dir(from.Path),
+		Most:     max(min(maxScratch, f.replica.Store.SQLEngine().Disk.Available()/2), 1),
 	}
 }
 
@@ -113,7 +114,7 @@ func runConsoleScript(
 	if cause, ok := errors.AsType[*storage.SQLError](err); ok { // its message must name the line
 		err = &storage.SQLError{State: cause.State, Message: err.Error(), Hint: cause.Hint}
 	}
-	return sql.Copied{Tables: done.Tables, Rows: done.Rows, MayRepeat: true}, err
+	return sql.Copied{Tables: done.Tables, Rows: done.Rows}, err
 }
 
 // wrongFile converts an error from reading an imported file into an error for the user.

@@ -158,10 +158,10 @@ func (c Copied) Incomplete() error {
 type Balance struct {
 	Found    int64 `json:"found"`
 	Imported int64 `json:"imported"`
-	Already  int64 `json:"already"` // rows already present, from a partial import or by ON CONFLICT
+	Already  int64 `json:"already"` // rows that the table had
 	Skipped  int64 `json:"skipped"`
-	// MayRepeat reports that imported rows may equal rows that were there, which Already does not count.
-	MayRepeat bool `json:"may_repeat,omitempty"`
+	// Replaced counts the imported rows that took the place of rows with their key.
+	Replaced int64 `json:"replaced,omitempty"`
 }
 
 // ImportFile copies a file into the database: in one transaction, or in parts.
@@ -198,7 +198,7 @@ func (t SQLTarget) ImportFile(
 	if name := in.Adopted(); name != "" {
 		fmt.Fprintf(t.Notices, "database %s has the dialect %s now, like the file\n", t.Database, name)
 	}
-	b := &Balance{MayRepeat: in.MayRepeat()}
+	b := &Balance{Replaced: in.Replaced()}
 	b.Imported, b.Already, b.Skipped = in.Balance()
 	b.Found = b.Imported + b.Already + b.Skipped
 	return Copied{t.Database, in.Size().Tables, b.Imported + b.Already, file.Layout, omitted, b}, nil
@@ -218,7 +218,7 @@ func (t SQLTarget) runScript(ctx context.Context, conn *pgconn.PgConn, file sqlf
 		return Copied{}, err
 	}
 	return Copied{Database: t.Database, Tables: done.Tables, Rows: done.Rows,
-		Balance: &Balance{Found: done.Rows, Imported: done.Rows, MayRepeat: true}}, SQLError(err)
+		Balance: &Balance{Found: done.Rows, Imported: done.Rows}}, SQLError(err)
 }
 
 // checkSize fails early if an import is too large for one transaction, which would otherwise take
@@ -267,6 +267,10 @@ func (t SQLTarget) Try(ctx context.Context, file sqlfile.File, parts bool) *impo
 // explainImport adds the next step to an import error. An unfinished import resumes when it is run
 // again.
 func explainImport(err error, unfinished bool) error {
+	if _, is := errors.AsType[*importtrial.ExistingError](err); is {
+		return fmt.Errorf("%w; nothing was imported", err)
+	}
+
 	var pg *pgconn.PgError
 	out := SQLError(err)
 	var typed *storage.Error

@@ -3,20 +3,14 @@ package sqlfile
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"strconv"
-	"strings"
-
-	"zombiezen.com/go/sqlite"
-	"zombiezen.com/go/sqlite/sqlitex"
 
 	"trivet/format/sheet"
 	"trivet/internal/base/crypt"
 	"trivet/internal/base/csvfile"
 	"trivet/internal/storage/csvtype"
 	"trivet/internal/storage/tablefile"
-	"trivet/pgsql/syntax"
 )
 
 // Inspect determines how to read a CSV file into its table, which may already exist.
@@ -54,75 +48,6 @@ func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.L
 		csvtype.KeepISODatesAsText(l)
 	}
 	return l, err
-}
-
-// fillFromCSV creates a table from a CSV file or a workbook. Most cells stay text,
-// so that the final target table decides their types.
-func fillFromCSV(c *sqlite.Conn, in io.ReadSeeker, table string, l *sheet.Layout) (err error) {
-	if l == nil {
-		if l, err = sheet.Inspect(in, sheet.Options{}); err != nil {
-			return err
-		}
-		csvtype.KeepISODatesAsText(l)
-		if _, err := in.Seek(0, io.SeekStart); err != nil {
-			return err
-		}
-	}
-	if err := l.Undecided(); err != nil {
-		return err
-	}
-
-	var names, typed []string
-	for _, c := range l.Columns {
-		names, typed = append(names, syntax.QuoteName(c.Name)), append(typed, syntax.QuoteName(c.Name)+" "+c.Type)
-	}
-	create := func(columns []string) string {
-		return "CREATE TABLE " + syntax.QuoteName(table) + " (" + strings.Join(columns, ", ") + ")"
-	}
-	if err := sqlitex.ExecuteTransient(c, create(names), nil); err != nil {
-		return err
-	}
-	if err := fillRows(c, in, table, l); err != nil {
-		return err
-	}
-	if err := pragmas(c, "writable_schema=ON"); err != nil {
-		return err
-	}
-	err = sqlitex.Execute(c, "UPDATE sqlite_schema SET sql = ? WHERE type = 'table'",
-		&sqlitex.ExecOptions{Args: []any{create(typed)}})
-	return errors.Join(err, pragmas(c, "writable_schema=RESET"))
-}
-
-func fillRows(c *sqlite.Conn, in io.Reader, table string, l *sheet.Layout) (err error) {
-	defer sqlitex.Save(c)(&err)
-	st, err := c.Prepare(
-		"INSERT INTO " + syntax.QuoteName(table) + " VALUES (?" + strings.Repeat(", ?", len(l.Columns)-1) +
-			")")
-	if err != nil {
-		return err
-	}
-	return l.EachValue(in, func(row []any, _ int) error {
-		for i, v := range row {
-			bindValue(st, i+1, v)
-		}
-		_, err := st.Step()
-		return errors.Join(err, st.Reset())
-	})
-}
-
-func bindValue(st *sqlite.Stmt, i int, v any) {
-	switch v := v.(type) {
-	case int64:
-		st.BindInt64(i, v)
-	case float64:
-		st.BindFloat(i, v)
-	case string:
-		st.BindText(i, v)
-	case []byte:
-		st.BindBytes(i, v)
-	default:
-		st.BindNull(i)
-	}
 }
 
 // oneTable reports whether the file's format holds a single table.

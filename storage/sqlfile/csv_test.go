@@ -1,7 +1,6 @@
 package sqlfile
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"zombiezen.com/go/sqlite"
 	"zombiezen.com/go/sqlite/sqlitex"
 
+	"trivet/format/sheet"
 	"trivet/storage"
 )
 
@@ -21,25 +21,42 @@ func tableOf(t testing.TB, text string) (string, error) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if err := fillFromCSV(c, bytes.NewReader([]byte(text)), "t", nil); err != nil {
+
+	file := File{Path: filepath.Join(t.TempDir(), "t.csv"), Format: "csv", Table: "t"}
+	in, err := openText(t, file, text)
+	if err != nil {
 		return "", err
 	}
+
+	table := in.schema.tables[0]
+	err = sqlitex.ExecuteTransient(c, table.create, nil)
+	if err == nil {
+		err = in.eachRow(table, func(values []storage.SQLValue, _ int) error {
+			return sqlitex.Execute(c, in.insertOf(table, 1), &sqlitex.ExecOptions{Args: values})
+		})
+	}
+	if err != nil {
+		return "", err
+	}
+
 	var lines []string
-	add := func(row []string) { lines = append(lines, strings.Join(row, "|")) }
-	// The importer reads the table and what made it; the types apply where it copies them to.
-	ask, create := localAsker(c), ""
-	for _, err := range []error{
-		ask("SELECT sql FROM sqlite_schema", func(row []string) { create = row[0] }),
-		sqlitex.ExecuteTransient(c, strings.Replace(create, `"t"`, "copy", 1), nil),
-		ask("INSERT INTO copy SELECT * FROM t WHERE true", add),
-		ask("SELECT group_concat(name || ' ' || type, '|') FROM pragma_table_info('copy')", add),
-		ask("SELECT * FROM copy", add),
-	} {
-		if err != nil {
+	for _, query := range []string{"SELECT group_concat(name || ' ' || type, '|') FROM pragma_table_info('t')", "SELECT * FROM t"} {
+		if err := localAsker(c)(query, func(row []string) { lines = append(lines, strings.Join(row, "|")) }); err != nil {
 			t.Fatalf("%q: %v", text, err)
 		}
 	}
 	return strings.Join(lines, "\n"), nil
+}
+
+// openText saves a text as a file, and opens that for a new table.
+func openText(t testing.TB, file File, text string) (_ *Import, err error) {
+	if err := os.WriteFile(file.Path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if file.Layout, err = sheet.Inspect(strings.NewReader(text), sheet.Options{}); err != nil {
+		return nil, err
+	}
+	return Open(t.Context(), file)
 }
 
 // utf16le is text as Windows saves it as Unicode.
@@ -131,10 +148,7 @@ func FuzzCSV(f *testing.F) {
 func TestSizeIsCheckedFirst(t *testing.T) {
 	file := File{Path: filepath.Join(t.TempDir(), "t.csv"), Format: "csv", Table: "t"}
 	text := "a,b,c\n" + strings.Repeat("1000000000,0.5,ten bytes.\n", 1000)
-	if err := os.WriteFile(file.Path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	in, err := Open(t.Context(), file)
+	in, err := openText(t, file, text)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -59,19 +59,12 @@ func (f File) withStoredTable(ctx context.Context, p Peer) (File, error) {
 	return f, err
 }
 
-// useStoredTable opens a CSV file again if its table has another name in the database.
-func (in *Import) useStoredTable(ctx context.Context, to Peer) error {
-	file, err := in.file.withStoredTable(ctx, to)
-	if err != nil || file.Table == in.file.Table {
-		return err
+// useStoredTable gives the file's table the name that it has in the database.
+func (in *Import) useStoredTable(ctx context.Context, to Peer) (err error) {
+	if in.file, err = in.file.withStoredTable(ctx, to); err == nil && in.append {
+		in.schema, err = in.file.tableSchema()
 	}
-	renamed, err := Open(ctx, file)
-	if err != nil {
-		return err
-	}
-	in.Close()
-	*in = *renamed
-	return nil
+	return err
 }
 
 // translatingPeer takes statements in PostgreSQL's SQL, and questions in SQLite's.
@@ -94,10 +87,18 @@ func (in *Import) translates() bool {
 
 // inSQLite returns statements that are in SQLite's SQL in a form that the peer takes.
 func (in *Import) inSQLite(list ...storage.SQLStatement) []storage.SQLStatement {
-	if !in.translates() || len(list) == 0 {
-		return list
+	if len(list) == 0 {
+		return nil
 	}
-	return slices.Concat([]storage.SQLStatement{stored}, list, []storage.SQLStatement{translated})
+	return slices.Concat(in.switchTo(stored), list, in.switchTo(translated))
+}
+
+// switchTo returns [stored] or [translated], if the peer needs it.
+func (in *Import) switchTo(setting storage.SQLStatement) []storage.SQLStatement {
+	if !in.translates() {
+		return nil
+	}
+	return []storage.SQLStatement{setting}
 }
 
 // fitDialect checks that the database can take the file, and leaves out the file's own dialect.
@@ -108,7 +109,8 @@ func (in *Import) fitDialect(postgreSQL bool) error {
 	refusal := &storage.Error{Op: "import", Kind: storage.KindInvalid}
 	switch {
 	case in.translates():
-		return in.typeForPostgreSQL(&in.schema.tables[0])
+		in.schema.tables[0].create = in.file.definition(func(name string) string { return csvTypes[name] })
+		return nil
 	case fromPostgreSQL && postgreSQL:
 		in.schema.createViewsEarly()
 		in.schema.suspendConstraints()
@@ -167,15 +169,6 @@ func (s *sqliteSchema) suspendConstraints() {
 var csvTypes = map[string]string{"TEXT": "text", "DATE": "date", "TIMESTAMP": "timestamp",
 	"REAL": "numeric", "INTEGER": "bigint", "TIMESTAMPTZ": "timestamptz", "BOOLEAN": "boolean", "BLOB": "bytea",
 	"TIME": "time", "INTERVAL": "interval", "NUMERIC": "numeric", "JSON": "jsonb"}
-
-// typeForPostgreSQL gives the table of a CSV file PostgreSQL's types.
-func (in *Import) typeForPostgreSQL(t *sqliteTable) error {
-	var columns []string
-	err := localAsker(in.source)("SELECT name, type FROM pragma_table_info("+quoteText(t.name)+")",
-		func(row []string) { columns = append(columns, syntax.QuoteName(row[0])+" "+csvTypes[row[1]]) })
-	t.create = "CREATE TABLE " + syntax.QuoteName(t.name) + " (" + strings.Join(columns, ", ") + ")"
-	return err
-}
 
 // DialectOf returns the dialect of the database in a SQLite file that Trivet has written.
 func DialectOf(path string) (name string, err error) {

@@ -163,7 +163,7 @@ func (x *exporter) copyRows(c *sqlite.Conn, t sqliteTable) error {
 		return nil
 	}
 	names := t.names()
-	insert, err := c.Prepare(insertOf(t, 1))
+	insert, err := c.Prepare("INSERT INTO " + t.withColumns() + t.valuesOf(1))
 	if err != nil {
 		return err
 	}
@@ -245,4 +245,19 @@ func dumpRows(c *sqlite.Conn, w io.Writer, t sqliteTable) error {
 		}
 		fmt.Fprintf(w, "INSERT INTO %s (%s) VALUES (%s);\n", syntax.QuoteName(t.name), strings.Join(names, ", "), strings.Join(row, ", "))
 	})
+}
+
+func bindValue(st *sqlite.Stmt, i int, v any) {
+	switch v := v.(type) {
+	case int64:
+		st.BindInt64(i, v)
+	case float64:
+		st.BindFloat(i, v)
+	case string:
+		st.BindText(i, v)
+	case []byte:
+		st.BindBytes(i, v)
+	default:
+		st.BindNull(i)
+	}
 }

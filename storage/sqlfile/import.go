@@ -1,6 +1,7 @@
 package sqlfile
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -15,7 +16,6 @@ import (
 
 	"trivet/internal/base/crypt"
 	pgschema "trivet/pgsql/schema"
-	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 	"trivet/storage"
 )
@@ -32,7 +32,7 @@ const (
 // importMarks names the table that records the progress of an import in parts.
 const importMarks = "trivet_import"
 
-// refusalStep is the step number of a mark that records a refused row's position and reason.
+// refusalStep is the step number of a mark that records a refused row's line and reason.
 const refusalStep = -1
 
 func digestOf(path string) (string, error) {
@@ -67,8 +67,8 @@ type Copied struct {
 type Import struct {
 	ctx    context.Context
 	peer   Peer
-	source *sqlite.Conn
-	done   func() // closes source
+	source *sqlite.Conn // nil for the file of one table
+	done   func()       // closes source
 	schema sqliteSchema
 	parts  bool
 	append bool        // the table may already exist
@@ -81,14 +81,16 @@ type Import struct {
 
 	leastValues int // of an INSERT; see valuesForDistance
 
-	mayRepeat bool      // see [Import.MayRepeat]
-	already   int64     // rows that an earlier import in parts has copied, or that the table had
-	refusals  *refusals // nil: the table keeps each row, or fails the import
-	trial     *trial    // nil unless the import is one
+	present []presence // by position in the file; nil if the rows were not compared with the table's
+	upsert  string     // the end of each INSERT, if rows replace others
+
+	already  int64     // rows that an earlier import in parts has copied, or that the table had
+	refusals *refusals // nil: the table keeps each row, or fails the import
+	trial    *trial    // nil unless the import is one
 
 	marked    bool  // there are marks of an import in parts
 	step, row int64 // progress according to the marks
-	queue     []storage.SQLStatement
+	queue     []queued
 	rows      int64 // in queue
 	bytes     int
 	postponed int // bytes in queue when it last broke a foreign key
@@ -96,18 +98,18 @@ type Import struct {
 
 // Open opens a file for import and reads its schema. Errors do not name the file.
 func Open(ctx context.Context, file File) (in *Import, err error) {
-	in = &Import{file: file, append: file.oneTable()}
+	if file.oneTable() {
+		in = &Import{ctx: ctx, file: file, append: true, done: func() {}}
+		in.schema, err = file.tableSchema()
+		return in, err
+	}
+
+	in = &Import{ctx: ctx, file: file}
 	if in.source, in.done, err = file.open(ctx); err != nil {
 		return nil, err
 	}
 	if in.schema, err = schemaOf(localAsker(in.source)); err == nil {
 		err = file.report(in.schema)
-	}
-	if err == nil {
-		in.digest, err = digestOf(file.Path)
-	}
-	if l := file.Layout; l != nil && len(l.Skipped) > 0 { // a resumed import counts the same rows
-		in.digest += fmt.Sprint("-", len(l.Skipped))
 	}
 	if err != nil {
 		in.Close()
@@ -139,7 +141,16 @@ func (in *Import) Run(ctx context.Context, to Peer, parts bool, bar Progress) er
 		return err
 	}
 
-	err := in.withLine(in.copyAndCommit())
+	var err error
+	if parts {
+		err = in.resume()
+	}
+	if err == nil {
+		err = in.compare()
+	}
+	if err == nil {
+		err = in.withLine(in.copyAndCommit())
+	}
 	if err == nil {
 		return nil
 	}
@@ -179,10 +190,19 @@ func (in *Import) connect(ctx context.Context, to Peer, parts bool) error {
 		}
 	}
 
-	if err := in.findRepeatRisk(); err != nil {
+	if err := in.fitDialect(postgreSQL); err != nil || !in.append {
 		return err
 	}
-	return in.fitDialect(postgreSQL)
+	return in.findTarget()
+}
+
+// findTarget sets in.target to the file's table, as far as that exists.
+func (in *Import) findTarget() error {
+	in.target = in.schema.tables[0]
+	if err := in.fitToTarget(&in.target); err != nil {
+		return err
+	}
+	return in.findMoments(&in.target)
 }
 
 // zone returns the time zone of the file's times, or "" for UTC.
@@ -195,12 +215,12 @@ func (in *Import) zone() string {
 
 func (in *Import) copyAndCommit() error {
 	if in.parts {
-		err := in.resume()
-		if err == nil {
-			in.queue, err = in.widen() // it is committed with the first part
-		}
+		widen, err := in.widen()
 		if err != nil {
 			return err
+		}
+		for _, st := range widen { // they are committed with the first part
+			in.add(st)
 		}
 		return in.copyAndAccount()
 	}
@@ -248,8 +268,15 @@ func (in *Import) rollback() {
 }
 
 // resume loads the progress of an earlier import of the same file.
-func (in *Import) resume() error {
-	err := in.peer.ask(in.ctx, "SELECT 1 FROM sqlite_schema WHERE name = '"+importMarks+"'", func([]string) { in.marked = true })
+func (in *Import) resume() (err error) {
+	if in.digest, err = digestOf(in.file.Path); err != nil {
+		return err
+	}
+	if l := in.file.Layout; l != nil && len(l.Skipped) > 0 { // a resumed import counts the same rows
+		in.digest += fmt.Sprint("-", len(l.Skipped))
+	}
+
+	err = in.peer.ask(in.ctx, "SELECT 1 FROM sqlite_schema WHERE name = '"+importMarks+"'", func([]string) { in.marked = true })
 	if err != nil || !in.marked {
 		return err
 	}
@@ -271,40 +298,35 @@ func (in *Import) resume() error {
 
 // copy runs the steps of the import: the tables, the rows of each, and the rest.
 func (in *Import) copy() error {
+	there := false
 	for _, t := range in.schema.tables {
-		there := false
 		if in.append { // a user who may write but not create tables can still append
 			if err := in.peer.ask(in.ctx, "SELECT 1 FROM pragma_table_info("+quoteText(t.name)+") LIMIT 1", func([]string) { there = true }); err != nil {
 				return err
 			}
 		}
 		if !there {
-			in.add(storage.SQLStatement{SQL: t.create}, 0)
+			in.add(storage.SQLStatement{SQL: t.create})
 		}
 	}
 	for _, sql := range in.schema.keys {
-		in.add(storage.SQLStatement{SQL: sql}, 0)
+		in.add(storage.SQLStatement{SQL: sql})
 	}
 	if err := in.flush(0, 0); err != nil {
 		return err
 	}
 	for i, t := range in.schema.tables {
+		if in.append && (!there || in.file.widens()) {
+			if err := in.findTarget(); err != nil {
+				return err
+			}
+		}
 		if in.append {
-			t.keyed = true // the target assigns new rowids
-			if err := in.fitToTarget(&t); err != nil {
-				return err
-			}
-			if err := in.findMoments(&t); err != nil {
-				return err
-			}
-			in.target = t
+			t = in.target
 		}
 		if in.trial != nil {
 			var err error
 			if in.trial.reader, err = in.newRowReader(); err != nil {
-				return err
-			}
-			if err := in.readEarlierRows(); err != nil {
 				return err
 			}
 		}
@@ -361,8 +383,8 @@ func (in *Import) finish(step int64) error {
 		err := localAsker(in.source)("SELECT name, seq FROM sqlite_sequence", func(row []string) {
 			last, _ := strconv.ParseInt(row[1], 10, 64) // an invalid counter restarts at 1
 			// The counters of the tables that the database had before stay.
-			in.add(storage.SQLStatement{SQL: "DELETE FROM sqlite_sequence WHERE name = $1", Args: []storage.SQLValue{row[0]}}, 0)
-			in.add(storage.SQLStatement{SQL: "INSERT INTO sqlite_sequence (name, seq) VALUES ($1, $2)", Args: []storage.SQLValue{row[0], last}}, 0)
+			in.add(storage.SQLStatement{SQL: "DELETE FROM sqlite_sequence WHERE name = $1", Args: []storage.SQLValue{row[0]}})
+			in.add(storage.SQLStatement{SQL: "INSERT INTO sqlite_sequence (name, seq) VALUES ($1, $2)", Args: []storage.SQLValue{row[0], last}})
 		})
 		if err != nil {
 			return err
@@ -370,13 +392,15 @@ func (in *Import) finish(step int64) error {
 	}
 	statements := slices.Concat(in.schema.tail, in.schema.numbers)
 	for i, sql := range statements {
-		in.add(storage.SQLStatement{SQL: sql}, 0)
+		in.add(storage.SQLStatement{SQL: sql})
 		if err := in.flush(step, int64(i)); err != nil {
 			return err
 		}
 	}
 	if in.parts {
-		in.queue = append(in.queue, in.inSQLite(storage.SQLStatement{SQL: "DROP TABLE " + importMarks})...)
+		for _, st := range in.inSQLite(storage.SQLStatement{SQL: "DROP TABLE " + importMarks}) {
+			in.add(st)
+		}
 	}
 	return in.flush(step, int64(len(statements)))
 }
@@ -388,112 +412,41 @@ func (in *Import) table(step int64, t sqliteTable) error {
 		in.bar.Step(int(t.rows))
 		return nil
 	}
-	st, err := in.source.Prepare(t.selection())
-	if err != nil {
-		return err
-	}
-	defer st.Reset()
-	done := int64(0)
-	var values []storage.SQLValue
-	width := len(t.names())
-	in.peer.expectRows(width)
-	size := 0
-	send := func() {
-		if rows := len(values) / width; rows > 0 {
-			in.add(storage.SQLStatement{SQL: insertOf(t, rows), Args: values}, size)
-			in.rows += int64(rows)
+
+	in.peer.expectRows(len(t.names()))
+	inserts, read := map[int]string{}, int64(0) // the texts, by their number of rows
+	for b := range in.batches(t, func(position int64) bool { return in.isResumed(step, position) || in.omits(position) }) {
+		if b.err != nil {
+			return b.err
 		}
-		values, size = nil, 0
-	}
-	for {
-		row, err := st.Step()
-		if err != nil {
-			return err
-		}
-		if !row {
-			break
-		}
-		if done++; in.step == step && done <= in.row {
-			in.already++
-			in.bar.Step(1)
+
+		rows := len(b.lines)
+		omitted := b.read - read - int64(rows)
+		in.already, read = in.already+omitted, b.read
+		in.bar.Step(int(omitted))
+		if rows == 0 {
 			continue
 		}
-		size += appendRow(&values, st)
-		if len(values) >= max(importRows*width, in.leastValues) || size >= importBytes || len(values)+width > maxParameters {
-			send()
+
+		if inserts[rows] == "" {
+			inserts[rows] = in.insertOf(t, rows)
 		}
+		in.queue = append(in.queue, queued{storage.SQLStatement{SQL: inserts[rows], Args: b.values}, b.lines})
+		in.rows, in.bytes = in.rows+int64(rows), in.bytes+b.size+len(inserts[rows])
 		if in.full() {
-			if err := in.flushRows(step, done); err != nil {
+			if err := in.flushRows(step, read); err != nil {
 				return err
 			}
 		}
 	}
-	send()
-	return in.flushRows(step, done)
+	return in.flushRows(step, read)
 }
 
-// maxParameters limits the parameters of one statement.
-const maxParameters = 32766
+// isResumed reports whether an interrupted import has committed the row at a position of a step's table.
+func (in *Import) isResumed(step, position int64) bool { return in.step == step && position < in.row }
 
 func (in *Import) full() bool {
 	return (in.rows >= partRows || in.bytes >= partBytes) && in.bytes >= 2*in.postponed
-}
-
-func insertOf(t sqliteTable, rows int) string {
-	var b strings.Builder
-	b.WriteString("INSERT INTO " + syntax.QuoteName(t.name) + " (")
-	for i, name := range t.names() {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		b.WriteString(syntax.QuoteName(name))
-	}
-	b.WriteString(") VALUES ")
-	n := 0
-	for r := range rows {
-		if r > 0 {
-			b.WriteString(", ")
-		}
-		b.WriteString("(")
-		for i, name := range t.names() {
-			if i > 0 {
-				b.WriteString(", ")
-			}
-			n++
-			b.WriteString(t.value(name, "$"+strconv.Itoa(n)))
-		}
-		b.WriteString(")")
-	}
-	return b.String()
-}
-
-// appendRow appends a row's values and returns their approximate size in bytes.
-func appendRow(to *[]storage.SQLValue, st *sqlite.Stmt) (size int) {
-	for i := range st.ColumnCount() {
-		var value storage.SQLValue
-		switch st.ColumnType(i) {
-		case sqlite.TypeInteger:
-			value = st.ColumnInt64(i)
-		case sqlite.TypeFloat:
-			value = st.ColumnFloat(i)
-		case sqlite.TypeText:
-			value = st.ColumnText(i)
-			size += st.ColumnLen(i)
-		case sqlite.TypeBlob:
-			data := make([]byte, st.ColumnLen(i))
-			st.ColumnBytes(i, data)
-			value = data
-			size += len(data)
-		}
-		*to = append(*to, value)
-		size += 8
-	}
-	return size
-}
-
-func (in *Import) add(st storage.SQLStatement, size int) {
-	in.queue = append(in.queue, st)
-	in.bytes += size + len(st.SQL)
 }
 
 // flushRows flushes queued rows. A part whose rows refer to later rows is kept, and grows until it
@@ -544,24 +497,22 @@ func (in *Import) sendPart(step, row int64) error {
 	head = append(head, storage.SQLStatement{SQL: "DELETE FROM " + importMarks + " WHERE step >= 0"},
 		mark(in.digest, step, row))
 	head = append(in.begin(), in.inSQLite(head...)...)
-	commit := []storage.SQLStatement{{SQL: "COMMIT"}}
-	if in.refusals == nil {
-		return in.peer.send(in.ctx, slices.Concat(head, in.queue, commit))
-	}
-	before := in.refusals.tally
+	r := cmp.Or(in.refusals, &refusals{})
+	before := r.tally
+
 	err := in.peer.send(in.ctx, head)
 	if err == nil {
 		err = in.sendQueue()
 	}
 	if err == nil {
 		var marks []storage.SQLStatement
-		for _, r := range in.refusals.refused[len(before.refused):] {
-			marks = append(marks, mark(r.problem, refusalStep, r.position))
+		for _, row := range r.refused[len(before.refused):] {
+			marks = append(marks, mark(row.problem, refusalStep, int64(row.line)))
 		}
-		err = in.peer.send(in.ctx, append(in.inSQLite(marks...), commit...))
+		err = in.peer.send(in.ctx, append(in.inSQLite(marks...), storage.SQLStatement{SQL: "COMMIT"}))
 	}
 	if err != nil {
-		in.refusals.tally = before
+		r.tally = before
 	}
 	return err
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"trivet/format/sheet"
-	"trivet/internal/base/crypt"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
@@ -23,7 +22,7 @@ type refusals struct {
 	skipInvalid bool // otherwise the error of a row fails the import
 	keysByRow   bool // foreign keys are checked at once, and not at the commit
 	searches    bool // the first invalid row ends the copy; see [Import.withLine]
-	found       bool // that has happened, at the position sent
+	found       int  // its line
 
 	// What the table does to some rows without an error.
 	ignores  bool // it leaves out those with a key that it has
@@ -36,12 +35,12 @@ type refusals struct {
 // tally records the outcome of the rows that were sent.
 type tally struct {
 	sent, repeated int64
-	refused        []refusal // by position
+	refused        []refusal // by line
 }
 
 type refusal struct {
-	position int64 // of the row, from 0
-	problem  string
+	line    int
+	problem string
 }
 
 // expectRefusals sets in.refusals if the table of a CSV file may leave out rows and go on.
@@ -75,40 +74,19 @@ func (in *Import) expectRefusals(skipInvalid bool) error {
 // resumeRefusals reads which rows an interrupted import in parts has left out.
 func (in *Import) resumeRefusals() error {
 	r := cmp.Or(in.refusals, &refusals{}) // the earlier run alone may have skipped invalid rows
-	r.sent = in.row
 	query := fmt.Sprintf("SELECT row, source FROM %s WHERE step = %d ORDER BY row",
 		importMarks, refusalStep)
 	return in.peer.ask(in.ctx, query, func(row []string) {
-		position, _ := strconv.ParseInt(row[0], 10, 64) // sendPart wrote it
-		r.refused = append(r.refused, refusal{position, row[1]})
+		line, _ := strconv.Atoi(row[0]) // sendPart wrote it
+		r.refused = append(r.refused, refusal{line, row[1]})
 		in.refusals, in.already = r, in.already-1
 	})
 }
 
-// sendQueue runs the statements of the queue.
-func (in *Import) sendQueue() error {
-	if in.refusals == nil {
-		return in.peer.send(in.ctx, in.queue)
-	}
-	for _, st := range in.queue {
-		if len(st.Args) == 0 {
-			if err := in.peer.send(in.ctx, []storage.SQLStatement{st}); err != nil {
-				return err
-			}
-			continue
-		}
-		if err := in.insert(st); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // insert runs an INSERT. If the table refuses one of its rows, it is repeated in smaller parts, down to single rows.
-func (in *Import) insert(st storage.SQLStatement) error {
-	width, r := len(in.target.names()), in.refusals
-	rows := int64(len(st.Args) / width)
-	kept, stored, err := in.tryInsert(st, rows)
+func (in *Import) insert(st queued) error {
+	r, rows := in.refusals, int64(len(st.lines))
+	kept, stored, err := in.tryInsert(st.SQLStatement, rows)
 	isInvalid, isDropped := r.skipInvalid && isAboutARow(err), err == nil && r.drops && kept < rows
 	// A single dropped row is not rolled back: its trigger may have stored it elsewhere.
 	if isInvalid || (isDropped || err == nil && in.trial != nil && kept < rows) && rows > 1 {
@@ -116,22 +94,22 @@ func (in *Import) insert(st storage.SQLStatement) error {
 			return errors.Join(err, undo)
 		}
 		if rows > 1 {
-			return in.insertEach(slices.Chunk(st.Args, width*max(int(rows)/splitInto, 1)))
+			return in.insertEach(in.split(st))
 		}
 		if r.searches {
-			r.found = true
+			r.found = st.lines[0]
 			return err
 		}
-		return in.refuse(st.Args, err)
+		return in.refuse(st, err)
 	}
 	if err == nil {
 		err = in.exec("RELEASE imported_rows")
 	}
 	if err == nil && isDropped {
-		return in.refuse(st.Args, errDropped)
+		return in.refuse(st, errDropped)
 	}
 	if err == nil && in.trial != nil {
-		in.trial.observe(st.Args, stored, r.sent)
+		in.trial.observe(st, stored)
 	}
 	r.sent, r.repeated = r.sent+rows, r.repeated+rows-kept
 	return err
@@ -140,10 +118,22 @@ func (in *Import) insert(st storage.SQLStatement) error {
 // splitInto is about the number of parts in which a refused INSERT is repeated.
 const splitInto = 12
 
-func (in *Import) insertEach(parts iter.Seq[[]storage.SQLValue]) error {
-	width := len(in.target.names())
-	for values := range parts {
-		if err := in.insert(storage.SQLStatement{SQL: insertOf(in.target, len(values)/width), Args: values}); err != nil {
+// split yields smaller INSERTs with the rows of one.
+func (in *Import) split(st queued) iter.Seq[queued] {
+	return func(yield func(queued) bool) {
+		for lines := range slices.Chunk(st.lines, max(len(st.lines)/splitInto, 1)) {
+			values := st.Args[:len(lines)*len(in.target.columns)]
+			st.Args = st.Args[len(values):]
+			if !yield(queued{storage.SQLStatement{SQL: in.insertOf(in.target, len(lines)), Args: values}, lines}) {
+				return
+			}
+		}
+	}
+}
+
+func (in *Import) insertEach(list iter.Seq[queued]) error {
+	for st := range list {
+		if err := in.insert(st); err != nil {
 			return err
 		}
 	}
@@ -171,16 +161,16 @@ func (in *Import) tryInsert(st storage.SQLStatement, rows int64) (kept int64, st
 
 var errDropped = errors.New("RAISE(IGNORE) or ON CONFLICT IGNORE leaves it out")
 
-// refuse records the problem of the next row.
-func (in *Import) refuse(row []storage.SQLValue, cause error) error {
+// refuse records the problem of a single row.
+func (in *Import) refuse(row queued, cause error) error {
 	r, problem := in.refusals, messageOf(cause)
-	r.refused = append(r.refused, refusal{r.sent, problem})
+	r.refused = append(r.refused, refusal{row.lines[0], problem})
 	r.sent++
 	if len(r.refused) > sheet.MaxSkipped {
 		return fmt.Errorf("the table refuses more than %d rows: %s", sheet.MaxSkipped, problem)
 	}
 	if in.trial != nil {
-		return in.noteRefusal(row, cause)
+		return in.noteRefusal(row.Args, cause)
 	}
 	return nil
 }
@@ -202,36 +192,15 @@ func messageOf(err error) string {
 	return err.Error()
 }
 
-// noteRefusals finds the lines of the refused rows, and adds them to the layout of the file.
-func (in *Import) noteRefusals() error {
-	if in.refusals == nil || len(in.refusals.refused) == 0 || in.file.Layout == nil || in.trial != nil {
-		return nil
+// noteRefusals adds the refused rows to the layout of the file.
+func (in *Import) noteRefusals() {
+	if in.refusals == nil || in.trial != nil {
+		return
 	}
 
-	lines, err := in.linesOf(in.refusals.refused)
-	for i, line := range lines {
-		in.file.Layout.Refuse(line, fmt.Sprintf("line %d: the table refuses it: %s", line, in.refusals.refused[i].problem))
+	for _, row := range in.refusals.refused {
+		in.file.Layout.Refuse(row.line, fmt.Sprintf("line %d: the table refuses it: %s", row.line, row.problem))
 	}
-	return err
-}
-
-// linesOf returns the lines of some rows in the file.
-func (in *Import) linesOf(rows []refusal) (lines []int, _ error) {
-	file, err := crypt.Open(in.file.Path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-
-	position := int64(0)
-	err = in.file.Layout.EachLine(file, func(_ []string, line int) error {
-		if len(lines) < len(rows) && rows[len(lines)].position == position {
-			lines = append(lines, line)
-		}
-		position++
-		return nil
-	})
-	return lines, err
 }
 
 // withLine adds the line to the error of a row that has failed the import. To find the row, it repeats the
@@ -240,7 +209,7 @@ func (in *Import) withLine(cause error) error {
 	if !in.append && SQLState(cause) == "23503" {
 		in.nameOrphan(cause) // a database has no lines
 	}
-	if !isAboutARow(cause) || !in.append || in.file.Layout == nil || in.file.Layout.SkipInvalid {
+	if !isAboutARow(cause) || !in.append || in.file.Layout.SkipInvalid {
 		return cause
 	}
 
@@ -250,20 +219,14 @@ func (in *Import) withLine(cause error) error {
 		return cause
 	}
 
-	r := &refusals{skipInvalid: true, searches: true, tally: tally{sent: search.row},
-		keysByRow: search.refusals.keysByRow && SQLState(cause) == "23503"}
+	r := &refusals{skipInvalid: true, searches: true, keysByRow: search.refusals.keysByRow && SQLState(cause) == "23503"}
 	search.refusals = r
 	refused := search.beginAndCopy()
 	search.rollback()
-	if !r.found {
+	if r.found == 0 {
 		return cause
 	}
-
-	lines, err := in.linesOf([]refusal{{position: r.sent}})
-	if err != nil || len(lines) == 0 {
-		return cause
-	}
-	return &ScriptError{Line: lines[0], Err: refused}
+	return &ScriptError{Line: r.found, Err: refused}
 }
 
 // noProgress is a [Progress] that shows nothing.
@@ -279,7 +242,8 @@ func (in *Import) copyAndAccount() error {
 		if err := in.copy(); err != nil {
 			return err
 		}
-		return in.noteRefusals()
+		in.noteRefusals()
+		return nil
 	}
 	count := "SELECT count(*) FROM " + syntax.QuoteName(in.file.Table)
 	before, err := in.askNumber(count)
@@ -292,13 +256,24 @@ func (in *Import) copyAndAccount() error {
 	after, err := in.askNumber(count)
 	accepted, _, _ := in.Balance()
 	in.already += accepted - min(max(after-before, 0), accepted) // others may write between parts
-	return errors.Join(err, in.noteRefusals())
+	in.noteRefusals()
+	return err
 }
 
 func (in *Import) askNumber(query string) (n int64, err error) {
 	err = in.peer.ask(in.ctx, query,
 		func(row []string) { n, _ = strconv.ParseInt(row[0], 10, 64) }) // SQLite wrote it
 	return n, err
+}
+
+// Replaced returns how many of the imported rows have replaced rows with their key.
+func (in *Import) Replaced() (n int64) {
+	for position, p := range in.present {
+		if p == otherKey && in.upsert != "" && !in.isResumed(1, int64(position)) {
+			n++
+		}
+	}
+	return n
 }
 
 // Balance returns how many rows Run has imported, how many were there already, and how many were

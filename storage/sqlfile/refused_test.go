@@ -113,9 +113,9 @@ func TestResumedImportNamesEarlierRefusals(t *testing.T) {
 	cut := errors.New("cut")
 	db := &failingPeer{Peer: newDatabase(t),
 		failures: map[int]error{2: &storage.SQLError{State: "40001"}, 4: cut}}
-	run(t, db, "CREATE TABLE t (a UNIQUE, b)")
+	run(t, db, "CREATE TABLE t (a CHECK (a <> 'bad'), b)")
 	text := "a,b\n"
-	for _, key := range []string{"p", "p", "q", "r", "q", "s"} {
+	for _, key := range []string{"p", "bad", "q", "r", "bad", "p"} {
 		text += key + "," + strings.Repeat("x", partBytes/4) + "\n"
 	}
 	if _, err := balanceOf(t, db, text, true, true); !errors.Is(err, cut) {

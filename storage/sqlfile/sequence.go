@@ -30,7 +30,7 @@ func (in *Import) advanceSequences() error {
 		column, sequence := row[0], row[1]
 		if slices.Contains(in.target.columns, column) {
 			sql := fmt.Sprintf(advanceQuery, quoteText(sequence), syntax.QuoteName(column), table, sequence)
-			in.add(storage.SQLStatement{SQL: sql}, 0)
+			in.add(storage.SQLStatement{SQL: sql})
 		}
 	})
 }

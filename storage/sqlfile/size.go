@@ -2,10 +2,10 @@ package sqlfile
 
 import (
 	"fmt"
+	"math"
+	"os"
 	"strconv"
-	"strings"
 
-	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -18,7 +18,7 @@ func (in *Import) CheckSize(effectBytes int64) error {
 	if rows, most := in.schema.rows(), storage.DefaultSQLLimits().RowsChanged; rows > most {
 		return tooMuch("the file has %d rows; a transaction may change %d", rows, most)
 	}
-	if effectBytes == 0 {
+	if effectBytes == 0 || in.file.isTextBelow(effectBytes/2) {
 		return nil
 	}
 	least, err := in.leastBytes()
@@ -29,37 +29,52 @@ func (in *Import) CheckSize(effectBytes int64) error {
 	return err
 }
 
-// SQL expressions for the minimum size of a value.
-const (
-	numberBytes = "iif(%[1]s + 0 <> round(%[1]s), 8, (2 * length(CAST(%[1]s AS INTEGER))) / 5)"
-	valueBytes  = "iif(typeof(%[1]s) IN ('text', 'blob'), octet_length(%[1]s), " + numberBytes + ")"
-)
+// isTextBelow reports whether the file is CSV or JSON of less than some bytes. Adding up its values would cost more
+// than it can save.
+func (f File) isTextBelow(bytes int64) bool {
+	info, err := os.Stat(f.Path)
+	return err == nil && info.Size() < bytes && f.oneTable() && f.Layout.Sheet == ""
+}
 
 // leastBytes returns a lower bound of the rows' size in a database, without indexes.
 func (in *Import) leastBytes() (total int64, err error) {
 	const perRow = 4
 	for _, t := range in.schema.tables {
-		var sums []string
-		for _, name := range t.columns {
-			size, q := valueBytes, syntax.QuoteName(name)
-			if in.append && // numbers of CSV are still texts here
-				(strings.Contains(t.create, q+" INTEGER") ||
-					strings.Contains(t.create, q+" REAL")) {
-				size = numberBytes
-			}
-			sums = append(sums, fmt.Sprintf("sum("+size+")", q))
+		if !t.hasRows() {
+			continue
 		}
-		total += t.rows * int64(perRow+len(sums))
-		query := "SELECT " + strings.Join(sums, ", ") + " FROM " + syntax.QuoteName(t.name)
-		err := localAsker(in.source)(query, func(row []string) {
-			for _, sum := range row {
-				n, _ := strconv.ParseInt(sum, 10, 64) // NULL is 0
-				total += n
+
+		t.keyed = true // a rowid is part of perRow
+		err := in.eachRow(t, func(values []storage.SQLValue, _ int) error {
+			total += int64(perRow + len(values))
+			for i, v := range values {
+				if text, isText := v.(string); isText && in.append && in.file.Layout.Columns[i].Type != "TEXT" {
+					v, _ = strconv.ParseFloat(text, 64) // any other value counts as 0
+				}
+				total += int64(leastBytesOf(v))
 			}
+			return nil
 		})
 		if err != nil {
 			return 0, err
 		}
 	}
 	return total, nil
+}
+
+func leastBytesOf(v storage.SQLValue) int {
+	switch v := v.(type) {
+	case string:
+		return len(v)
+	case []byte:
+		return len(v)
+	case int64:
+		return 2 * len(strconv.FormatInt(v, 10)) / 5
+	case float64:
+		if v == math.Trunc(v) {
+			return leastBytesOf(int64(v))
+		}
+		return 8
+	}
+	return 0
 }

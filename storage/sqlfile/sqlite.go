@@ -19,6 +19,7 @@ import (
 	"trivet/format/sheet"
 	"trivet/internal/base/crypt"
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/storage/importtrial"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
@@ -30,12 +31,14 @@ type File struct {
 	Path   string
 	Format string // sqlite, csv, xlsx, sql or, for an import, json
 	Table  string // of csv, xlsx and json
-	// Scratch is the directory for the temporary database into which CSV or SQL is loaded. The
+	// Scratch is the directory for the temporary database into which SQL is loaded. The
 	// default is the system's temporary directory.
 	Scratch string
 	Most    int64 // size limit of the temporary database in bytes; 0: none
-	// Layout describes how to read a CSV file; see [Inspect]. If it is nil, the layout is detected.
+	// Layout describes how to read the file of a table; see [Inspect].
 	Layout *sheet.Layout
+	// Existing says what becomes of the rows that the table has already.
+	Existing importtrial.Existing
 	// Spreadsheet, if set, exports CSV for spreadsheets in that language. Otherwise values are
 	// exported as COPY does.
 	Spreadsheet string
@@ -69,15 +72,7 @@ func (f File) report(s sqliteSchema) error {
 // open opens the imported file as a SQLite database, converting it if necessary. Errors do not name
 // the file.
 func (f File) open(ctx context.Context) (*sqlite.Conn, func(), error) {
-	switch f.Format {
-	case "csv", "xlsx", "json":
-		return f.scratchOf(ctx, func(c *sqlite.Conn, in crypt.File) error {
-			if f.Format == "json" && f.Layout == nil {
-				return errors.New("JSON needs the layout that Inspect returns")
-			}
-			return fillFromCSV(c, in, f.Table, f.Layout)
-		})
-	case "sql":
+	if f.Format == "sql" {
 		return f.scratchOf(ctx, func(c *sqlite.Conn, in crypt.File) error {
 			if err := confine(c); err != nil {
 				return err
@@ -433,19 +428,12 @@ func (t sqliteTable) value(column, sql string) string {
 		}
 		return builtin.Prefix + "assign(" + text + ", 'text', " + quoteText(kind) + ")"
 	}
-	if t.notNull[column] {
-		return "coalesce(" + sql + ", '')"
-	}
 	return sql
 }
 
 // selection returns the query that reads the rows in a stable order.
 func (t sqliteTable) selection() string {
-	list := make([]string, 0, len(t.columns)+1)
-	for _, c := range t.names() {
-		list = append(list, syntax.QuoteName(c))
-	}
-	sql := "SELECT " + strings.Join(list, ", ") + " FROM " + syntax.QuoteName(t.name)
+	sql := "SELECT " + quotedList(t.names()) + " FROM " + syntax.QuoteName(t.name)
 	if t.rowid {
 		return sql + " ORDER BY _rowid_"
 	}

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/format/sheet"
-	"trivet/internal/base/crypt"
 	"trivet/internal/storage/importtrial"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
@@ -17,13 +15,11 @@ import (
 // trial watches an import whose transaction is never committed.
 type trial struct {
 	importtrial.Report
-	isWhole bool  // all rows of the file are tried
-	skips   bool  // the import would skip invalid rows
-	widens  bool  // it would change the type of a column
-	lines   []int // of the rows, by position
+	isWhole bool // all rows of the file are tried
+	skips   bool // the import would skip invalid rows
+	widens  bool // it would change the type of a column
 	reader  *rowReader
 	first   []storedRow
-	earlier map[uint64]bool // hashes of the rows that the table had; nil if they are not compared
 }
 
 var errEnoughRefused = errors.New("the trial has met enough invalid rows")
@@ -33,11 +29,7 @@ var errEnoughRefused = errors.New("the trial has met enough invalid rows")
 // Afterwards the peer can only be closed.
 func Try(ctx context.Context, to Peer, file File, parts bool) (*importtrial.Report, error) {
 	t := &trial{isWhole: file.Layout.Rows <= importtrial.MaxRows, skips: file.Layout.SkipInvalid}
-	t.widens = slices.ContainsFunc(file.Layout.Columns, func(c sheet.Column) bool { return c.Widen != "" })
-	file.Layout = file.Layout.Head(importtrial.MaxRows)
-	if err := t.readLines(file); err != nil {
-		return nil, err
-	}
+	t.widens = file.widens()
 
 	in, err := Open(ctx, file)
 	if err != nil {
@@ -57,19 +49,6 @@ func Try(ctx context.Context, to Peer, file File, parts bool) (*importtrial.Repo
 	in.bar = noProgress{}
 	t.explain(in.try())
 	return &t.Report, nil
-}
-
-func (t *trial) readLines(file File) error {
-	in, err := crypt.Open(file.Path)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-
-	return file.Layout.EachValue(in, func(_ []any, line int) error {
-		t.lines = append(t.lines, line)
-		return nil
-	})
 }
 
 // explain records the error that has ended the trial, as a problem of the import or as one of the trial itself.
@@ -95,6 +74,11 @@ func (in *Import) try() error {
 	if err := in.expectRefusals(true); err != nil {
 		return err
 	}
+	if err := in.compare(); err != nil {
+		return err
+	}
+
+	in.file.Layout = in.file.Layout.Head(importtrial.MaxRows)
 	in.refusals.keysByRow = in.refusals.keysByRow && (t.skips || !in.file.Replace)
 
 	if err := in.peer.makeTrials(in.ctx); err != nil {
@@ -102,7 +86,7 @@ func (in *Import) try() error {
 	}
 
 	err := in.beginAndCopy()
-	t.Tried = int(in.refusals.sent)
+	t.Tried = int(in.refusals.sent + in.already)
 	t.Refused = len(in.refusals.refused)
 
 	isStopped := errors.Is(err, errEnoughRefused)
@@ -157,17 +141,20 @@ func (in *Import) countEmptied(columns []string) error {
 		return nil
 	}
 
+	isFilled := make([]bool, len(in.target.columns))
+	err := in.eachRow(sqliteTable{columns: in.target.columns}, func(values []storage.SQLValue, _ int) error {
+		for i, v := range values {
+			isFilled[i] = isFilled[i] || v != nil
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
 	table := syntax.QuoteName(in.file.Table)
 	for _, name := range columns {
-		isFilled := false
-		if indexOfName(in.schema.tables[0].columns, name) >= 0 {
-			query := fmt.Sprintf("SELECT 1 FROM %s WHERE %s NOT NULL LIMIT 1", table, syntax.QuoteName(name))
-			if err := localAsker(in.source)(query, func([]string) { isFilled = true }); err != nil {
-				return err
-			}
-			isFilled = isFilled || !in.trial.isWhole
-		}
-		if isFilled {
+		if i := indexOfName(in.target.columns, name); i >= 0 && isFilled[i] {
 			continue
 		}
 
@@ -190,7 +177,7 @@ func (in *Import) noteRefusal(row []storage.SQLValue, cause error) error {
 		if err != nil {
 			return err
 		}
-		t.First = append(t.First, importtrial.Refusal{Line: t.lines[last.position], Column: column, Problem: last.problem, State: SQLState(cause)})
+		t.First = append(t.First, importtrial.Refusal{Line: last.line, Column: column, Problem: last.problem, State: SQLState(cause)})
 	}
 
 	if !t.skips && len(refused) >= importtrial.MaxRefused {
@@ -213,7 +200,7 @@ func (in *Import) columnOf(row []storage.SQLValue, cause error) (string, error) 
 			return "", err
 		}
 
-		_, refusal := in.peer.change(in.ctx, storage.SQLStatement{SQL: insertOf(alone, 1), Args: row[i : i+1]})
+		_, refusal := in.peer.change(in.ctx, storage.SQLStatement{SQL: in.insertOf(alone, 1), Args: row[i : i+1]})
 		if err := in.exec("ROLLBACK TO imported_value", "RELEASE imported_value"); err != nil {
 			return "", err
 		}

@@ -89,12 +89,11 @@ func (in *Import) insertWatched(st storage.SQLStatement) ([][]any, error) {
 	return t.reader.read(in, st)
 }
 
-// observe compares the rows of an INSERT that has succeeded with those that were sent, from a position on.
-func (t *trial) observe(sent []storage.SQLValue, kept [][]any, position int64) {
+// observe compares the rows of an INSERT that has succeeded with those that were sent.
+func (t *trial) observe(sent queued, kept [][]any) {
 	width := len(t.reader.sources)
 	for n, values := range kept {
-		row := storedRow{t.lines[int(position)+n], sent[n*width : (n+1)*width], values}
-		t.countIfEqual(row)
+		row := storedRow{sent.lines[n], sent.Args[n*width : (n+1)*width], values}
 		if len(t.first) < importtrial.ShownRows {
 			t.first = append(t.first, row)
 		} else {

@@ -35,11 +35,10 @@ func TestVectorTables(t *testing.T) {
 	}
 	for _, table := range schema.tables {
 		must(sqlitex.ExecuteTransient(to, table.create, nil))
-		must(sqlitex.ExecuteTransient(from, table.selection(), &sqlitex.ExecOptions{ResultFunc: func(row *sqlite.Stmt) error {
-			var values []any
-			appendRow(&values, row)
-			return sqlitex.ExecuteTransient(to, insertOf(table, 1), &sqlitex.ExecOptions{Args: values})
-		}}))
+		in := &Import{source: from}
+		must(in.eachRow(table, func(values []any, _ int) error {
+			return sqlitex.ExecuteTransient(to, in.insertOf(table, 1), &sqlitex.ExecOptions{Args: values})
+		}))
 	}
 	for _, question := range []string{
 		"SELECT rowid || part || vec_to_json(e) || vec_to_json(i) || vec_to_json(b) || n || s || hex(aux) FROM v WHERE i MATCH vec_int8('[1,2,3,5]') AND k = 1",

@@ -22,6 +22,11 @@ func errNotWidened(column, format string, args ...any) error {
 		Hint: "change the table with SQL, or import into a new one"}
 }
 
+// widens reports whether the import of a table's file may change the type of a column.
+func (f File) widens() bool {
+	return slices.ContainsFunc(f.Layout.Columns, func(c sheet.Column) bool { return c.Widen != "" })
+}
+
 // widening is a column of the table with its next type.
 type widening struct{ name, declared, wider string }
 

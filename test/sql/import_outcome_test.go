@@ -1,11 +1,8 @@
 package sql
 
 import (
-	"fmt"
 	"strings"
 	"testing"
-
-	"trivet/internal/storage/importtrial"
 )
 
 const (
@@ -41,37 +38,6 @@ func TestImportWarnsOfNumbersAndDatesThatStayText(t *testing.T) {
 		u.Has(u.command(db, second, "paid", "--as-console"), euros...)
 		u.Has(u.csv(db, "SELECT 'texts: ' || count(*) FROM paid WHERE typeof(Amount) = 'text'"), "texts: 3")
 	}
-}
-
-func TestImportCountsRowsThatTheTableHas(t *testing.T) {
-	t.Parallel()
-	u := newPreviewer(t)
-	first, second := u.write("paid.csv", firstPayments), u.write("paid.csv", overlapping)
-	const equal = "added again: 1, the first in line 2"
-
-	for _, db := range allDialects {
-		u.Has(u.command(db, first, "paid", "--as-console"), "2 imported, 0 already here", "!added again")
-		u.Has(u.preview(db, second), equal)
-		u.Has(u.preview(db, second, "into", "paid", "existing", "replace"), "!added again")
-		u.Has(u.command(db, second, "paid", "--as-console"), equal, "Found 2: 2 imported, 0 skipped.")
-		u.Has(u.command(db, second, "paid"), "Found 2: 2 imported, 0 skipped.")
-		u.Has(u.command(db, second, "paid", "--json"), `"imported":2,"already":0`)
-		u.Has(u.upload("/sql/"+db+"/files", second), "Found 2: 2 imported, 0 skipped.")
-
-		// A key that the table fills itself keeps nothing out, unlike one from the file.
-		generated := map[bool]string{true: "serial", false: "INTEGER"}[db == "postgresql"]
-		u.csv(db, `CREATE TABLE numbered (id `+generated+` PRIMARY KEY, "Date" date, "Payer" text, "Amount" numeric);
-			CREATE TABLE keyed ("Date" date, "Payer" text, "Amount" numeric, UNIQUE ("Date", "Payer"))`)
-		u.command(db, first, "numbered", "--as-console")
-		u.Has(u.command(db, second, "numbered", "--as-console"), equal, "!already here")
-		u.command(db, first, "keyed", "--as-console")
-		u.Has(u.command(db, u.write("new.csv", payments+"2026-03-01,Hill Bakery,$5.00\n"), "keyed"), "0 already here")
-	}
-
-	u.csv("sqlite", fmt.Sprintf(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d)
-		INSERT INTO paid (Amount) SELECT i FROM n`, importtrial.MaxRows))
-	u.Has(u.preview("sqlite", second), "too large to tell", "!added again")
-	u.Has(u.command("sqlite", second, "paid", "--dry-run"), "too large to tell")
 }
 
 func TestImportOfAListUnderAKey(t *testing.T) {

@@ -45,6 +45,8 @@ type File struct {
 	Lossless bool
 	// Replace deletes the rows of the table in the transaction of the import.
 	Replace bool
+	// Existing says what becomes of the rows that the table has already.
+	Existing importtrial.Existing
 	// Zone is the time zone in which a table is exported, or empty for UTC.
 	Zone string
 }
@@ -70,8 +72,6 @@ type Copied struct {
 	Rows   int64
 	// Already counts those of Rows that existed before.
 	Already int64
-	// MayRepeat reports that further rows may equal rows that existed.
-	MayRepeat bool
 }
 
 // Count returns Rows as an int, for plural forms.
@@ -189,7 +189,7 @@ func (c *Console) showFiles(w http.ResponseWriter, r *http.Request, v *web.Visit
 	rows, rowsErr := strconv.ParseInt(form.Get("rows"), 10, 64)
 	if err == nil && rowsErr == nil {
 		already, _ := strconv.ParseInt(form.Get("already"), 10, 64) // 0 if there is none
-		p.Copied = &Copied{tables, rows, already, form.Has("may-repeat")}
+		p.Copied = &Copied{tables, rows, already}
 		p.At = form.Get("at")
 		p.Differs, _ = strconv.Atoi(form.Get("differs")) // 0 if there is none
 	}

@@ -21,6 +21,7 @@ import (
 	"trivet/internal/base/crypt"
 	"trivet/internal/base/csvfile"
 	"trivet/internal/storage/csvtype"
+	"trivet/internal/storage/importtrial"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -70,9 +71,6 @@ func (c *Console) reportImport(w http.ResponseWriter, r *http.Request, v *web.Vi
 		At: strconv.FormatInt(c.now().UnixMilli(), 36)}
 	back := url.Values{"already": {strconv.FormatInt(copied.Already, 10)}, "tables": {strconv.Itoa(copied.Tables)},
 		"rows": {strconv.FormatInt(copied.Rows, 10)}, "at": {done.At}}
-	if copied.MayRepeat {
-		back.Set("may-repeat", "1")
-	}
 	if i := slices.IndexFunc(l.Notes, csvtype.OffersChoice); i >= 0 && !l.AsShown {
 		done.Differs = l.Notes[i].Line
 		back.Set("differs", strconv.Itoa(done.Differs))
@@ -145,6 +143,10 @@ func (c *Console) receiveAndImport(w http.ResponseWriter, r *http.Request, sessi
 
 // importTable imports the file of one table, or tries that for a review.
 func (c *Console) importTable(ctx context.Context, session storage.SQLSession, p *filesPage, f File) (_ Copied, err error) {
+	if err := f.Existing.UnmarshalText([]byte(p.Form.Get("existing-rows"))); err != nil {
+		return Copied{}, &storage.Error{Op: "read the form", Kind: storage.KindInvalid, Err: fmt.Errorf("existing-rows: %w", err)}
+	}
+
 	f.Layout, err = p.layout(ctx, session, f)
 	if errors.Is(err, errReview) && p.Review != nil {
 		return Copied{}, cmp.Or(c.try(ctx, session, p, f), err)
@@ -157,7 +159,15 @@ func (c *Console) importTable(ctx context.Context, session storage.SQLSession, p
 	if p.Review != nil {
 		f = p.Review.imported(f)
 	}
-	return c.files.Import(ctx, session, f)
+
+	copied, err := c.files.Import(ctx, session, f)
+	switch e, asks := errors.AsType[*importtrial.ExistingError](err); {
+	case asks && p.Review != nil:
+		return Copied{}, cmp.Or(c.try(ctx, session, p, f), errReview)
+	case asks: // a program has sent the file
+		err = &storage.Error{Op: "import", Kind: storage.KindInvalid, Err: errors.New(e.Explain("existing-rows="))}
+	}
+	return copied, err
 }
 
 // maxField limits a text field of the upload form, in bytes.

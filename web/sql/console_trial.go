@@ -90,9 +90,6 @@ func (r *review) addFindings(c *reviewedColumn) {
 	c.Refused = slices.ContainsFunc(r.Trial.First, func(row importtrial.Refusal) bool { return strings.EqualFold(row.Column, c.Name) })
 }
 
-// EqualRows exposes [importwarning.EqualRows] to the template.
-func (r *review) EqualRows() web.Phrase { return importwarning.EqualRows(r.Trial) }
-
 // addAsText adds the warning about a column that is stored as text, unless the page still asks how to read it.
 func (r *review) addAsText(c *reviewedColumn) {
 	for _, t := range r.asText {

@@ -15,8 +15,6 @@ const (
 	ShownRefused = 10
 	// MaxRefused ends the trial of an import that skips no invalid rows.
 	MaxRefused = 100
-	// MaxComparedBytes and MaxRows limit a table whose rows are compared with those of the file.
-	MaxComparedBytes = 32 << 20
 )
 
 // Report is the result of a trial. Its texts are in English.
@@ -32,11 +30,8 @@ type Report struct {
 	Columns []string    `json:"table_columns"`
 	Rows    [][]*string `json:"first_rows"`
 	Changes []Change    `json:"changes"`
-	// Equal counts the rows that would be added although the table has a row with the same values. FirstEqual is the
-	// line of the first. NotCompared reports that the table is too large to tell.
-	Equal       int  `json:"equal_rows,omitempty"`
-	FirstEqual  int  `json:"first_equal_line,omitempty"`
-	NotCompared bool `json:"not_compared,omitempty"`
+	// Existing has the rows that stop the import unless the user says what becomes of them.
+	Existing *ExistingError `json:"existing,omitempty"`
 	// Emptied lists the values that replacing the table's rows would lose, because the file has none for them.
 	Emptied []Loss `json:"-"`
 

@@ -43,8 +43,3 @@ func Cure(t sheet.AsText) web.Phrase {
 		return web.NewPhrase("sql.correct-more", lines, t.Odd-len(cells))
 	}
 }
-
-// EqualRows counts the rows of a trial that the table has already.
-func EqualRows(trial *importtrial.Report) web.Phrase {
-	return web.NewPhrase("sql.trial-equal", trial.Equal, trial.FirstEqual)
-}
