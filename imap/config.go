@@ -11,6 +11,7 @@ import (
 	"trivet/auth"
 	"trivet/imap/internal/edit"
 	"trivet/imap/wire"
+	"trivet/internal/feature/imported"
 	"trivet/internal/protocol/mailconn"
 	"trivet/storage"
 )
@@ -89,6 +90,8 @@ type Config struct {
 	// JMAP returns the URL of a JMAP session that has the same ids and accepts a login's credential,
 	// or "". It may be nil.
 	JMAP func(context.Context, auth.Identity) string
+	// Imported is the record of imports; nil: its commands are unknown.
+	Imported *imported.Store
 }
 
 // Limits holds the resource limits for clients. A zero field means its default. A negative value

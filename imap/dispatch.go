@@ -73,6 +73,8 @@ var verbs = map[string]verb{
 	"REPLACE":        {states: selected, run: byEditor((*edit.Editor).Replace), usesSequenceNumbers: true},
 	"UID REPLACE":    {states: selected, run: byEditor((*edit.Editor).Replace)},
 	"ESEARCH":        {states: loggedIn, run: bySearcher((*search.Searcher).Multisearch)},
+	"XGETIMPORTED":   {states: loggedIn, run: (*session).getImported},
+	"XSETIMPORTED":   {states: loggedIn, run: (*session).setImported},
 
 	"CHECK":        {states: selected, run: (*session).noop},
 	"CLOSE":        {states: selected, run: (*session).close},

@@ -16,6 +16,7 @@ import (
 	"trivet/internal/feature/gate"
 	gatepart "trivet/internal/feature/gate/part"
 	heldpart "trivet/internal/feature/heldmail/part"
+	importedpart "trivet/internal/feature/imported/part"
 	invitationpart "trivet/internal/feature/invitation/part"
 	levelpart "trivet/internal/feature/level/part"
 	maskpart "trivet/internal/feature/mask/part"
@@ -65,6 +66,7 @@ func (n *Node) declareFeatures() []feature.Part {
 		n.jmapFeature(),
 		n.guardFeature(),
 		moveIn{n}.feature(),
+		importedpart.Feature(),
 		mirrorpart.Feature(n.Replica),
 		switchpart.Feature(n.Store),
 		n.alerts.Feature(),

@@ -30,6 +30,8 @@ func (n *Node) makeAccessServers(authenticator *auth.Authenticator) {
 		Current: n.Raft.Ready,
 		JMAP:    n.jmapURL,
 
+		Imported: n.Store.Imported,
+
 		AppendSize: n.maxMessageSize,
 	}))
 

@@ -10,6 +10,7 @@ import (
 	correctionstate "trivet/internal/feature/correction/state"
 	fetchstate "trivet/internal/feature/fetch/state"
 	gatestate "trivet/internal/feature/gate/state"
+	"trivet/internal/feature/imported"
 	invitationstate "trivet/internal/feature/invitation/state"
 	"trivet/internal/feature/level"
 	"trivet/internal/feature/mirror"
@@ -148,6 +149,8 @@ type Store struct {
 	Mirror            func(account int64) mirror.Target
 	// Challenged lists and releases challenged mail.
 	Challenged *challengestate.Store
+	// Imported records what accounts have imported.
+	Imported *imported.Store
 	// MayExpire reports whether data may be deleted because of its age.
 	MayExpire func() bool
 }
@@ -217,6 +220,7 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.ImportedPasswords = directory.NewImportedPasswords(s.directoryStore)
 	s.Mirror = mailbox.Mirrors(s.mailboxStore)
 	s.Challenged = challengestate.New(e, s.queueStore)
+	s.Imported = imported.New(e)
 	s.Revocations = directory.NewRevocations(e, sql.CatalogueChanged, site.Changed) // stays last
 	return s
 }

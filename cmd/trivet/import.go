@@ -46,11 +46,12 @@ func (o *importOptions) flags(cmd *cobra.Command) {
 	flags.BoolVar(&o.Delete, "delete", false,
 		"also delete here the messages and folders that were imported earlier and are gone "+
 			"from the source")
+	flags.BoolVar(&o.Again, "again", false, "also import the messages that were imported before and have been deleted here")
 	flags.StringVar(&o.Into, "into", "", "folder to import below; empty: the top level")
 	flags.StringArrayVar(&o.Exclude, "exclude", nil,
 		"source folder to exclude, with * as a wildcard; may be repeated")
-	flags.StringVar(&o.Journal, "journal", "", "file that records what was imported, "+
-		"so that the same import can be repeated; empty: one in the data directory")
+	flags.StringVar(&o.Journal, "journal", "", "file that records the source's flags and keys, "+
+		"so that a repeated import reads only what is new; empty: one in the data directory")
 	flags.BoolVar(&o.quiet, "quiet", false, "no progress bar")
 }
 

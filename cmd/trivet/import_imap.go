@@ -109,6 +109,8 @@ func (im *imapImport) checkFlags() error {
 		return errors.New("--mirror cannot be combined with --into, --server or --journal")
 	case !im.mirror && (im.mirrorOptions.Force || im.mirrorOptions.Shared != nil):
 		return errors.New("--force and --shared need --mirror")
+	case im.mirror && im.Again:
+		return errors.New("--again is not for a mirror; --follow brings back what was deleted here")
 	case !im.mirror && im.mirrorOptions.Follow:
 		return errors.New("--follow needs --mirror")
 	case im.accountsFile != "" && im.mirrorOptions.Shared != nil:

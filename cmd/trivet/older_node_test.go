@@ -20,7 +20,8 @@ import (
 )
 
 // localFlags has, by command, the unreleased flags that work with every node. "*" stands for all.
-var localFlags = map[string]string{"cluster join": "*", "database import": "existing", "demo": "*", "restore": "plain keep-closed", "serve": "*", "setup": "*", "start": "*", "upgrade": "*",
+var localFlags = map[string]string{"import imap": "again", "import maildir": "again", "import mbox": "again",
+	"cluster join": "*", "database import": "existing", "demo": "*", "restore": "plain keep-closed", "serve": "*", "setup": "*", "start": "*", "upgrade": "*",
 	"spam sender block": "forged", "spam sender reject": "forged"}
 
 // releasedFlags returns the flags of the last release by their commands.

@@ -24,7 +24,6 @@ type appender struct {
 	*copying
 	unread    map[int64][]uint32             // UIDs of orphaned messages not yet read, by size
 	unclaimed map[[sha256.Size]byte][]uint32 // UIDs of orphaned messages already read, by digest
-	owners    map[uint32]journalEntry        // journal entries of the orphans that an earlier run imported
 	idle      chan *Session
 }
 
@@ -32,8 +31,8 @@ type appender struct {
 // message. They may come from a batch whose response was lost or from another import, or have a new
 // key at the source.
 func (c *copying) newAppender() appender {
-	a := appender{copying: c, idle: make(chan *Session, 2), owners: map[uint32]journalEntry{},
-		unclaimed: map[[sha256.Size]byte][]uint32{}}
+	c.owners = map[uint32]journalEntry{}
+	a := appender{copying: c, idle: make(chan *Session, 2), unclaimed: map[[sha256.Size]byte][]uint32{}}
 	claimed := map[uint32]bool{}
 	for f, e := range c.entriesHere() {
 		if c.obsolete(f) || f == c.folder && !c.keys[e.Key] {
@@ -71,16 +70,20 @@ func (c *copying) appendAll(ctx context.Context, fresh []Message) error {
 // updates the journal and result.
 func (a appender) stage(batch []loaded) (commit func() error, err error) {
 	d := <-a.idle
+	if err := a.lookUp(d, batch); err != nil {
+		return nil, err
+	}
 	var unsent, sent []loaded
 	size := int64(0)
 	for _, m := range batch {
 		// A source may have announced a smaller size.
 		if m.err = cmp.Or(m.err, a.checkSize(int64(len(m.payload)))); m.err == nil {
+			a.number(&m)
 			if m.uid, err = a.adopt(d, m.payload); err != nil {
 				return nil, err
 			}
 		}
-		if m.err == nil && m.uid == 0 {
+		if m.err == nil && m.uid == 0 && m.copy > m.had {
 			sent, size = append(sent, m), size+int64(len(m.payload))
 		} else {
 			unsent = append(unsent, m)
@@ -92,7 +95,7 @@ func (a appender) stage(batch []loaded) (commit func() error, err error) {
 	}
 	return func() error {
 		defer func() { a.idle <- d }()
-		if err := a.noteUnsent(unsent); err != nil {
+		if err := a.noteUnsent(d, unsent); err != nil {
 			return err
 		}
 		return complete()
@@ -136,7 +139,8 @@ func (a appender) adopt(d *Session, payload []byte) (uint32, error) {
 }
 
 // noteUnsent records messages that are unreadable or already present.
-func (a appender) noteUnsent(messages []loaded) error {
+func (a appender) noteUnsent(d *Session, messages []loaded) error {
+	var known []loaded
 	for _, m := range messages {
 		if m.err != nil {
 			a.skip(m.Message, m.err)
@@ -144,20 +148,15 @@ func (a appender) noteUnsent(messages []loaded) error {
 			a.incomplete = a.incomplete || !errors.Is(m.err, errEmpty) && !errors.Is(m.err, errLarge)
 			continue
 		}
-		entries := []journalEntry{a.entryOf(m.Message, m.uid)}
-		if owner, ok := a.owners[m.uid]; ok {
-			entries[0].Flags = owner.Flags // so that a change at the source is carried over
-			owner.UID, owner.Forget = 0, true
-			entries = slices.Insert(entries, 0, owner)
+		if m.uid == 0 {
+			a.absent++
 		}
-		if err := a.journal.add(entries...); err != nil {
-			return err
-		}
+		known = append(known, m)
 		a.count.Already++
 		a.drops.add(m.describe(a.box), m.dropped)
 		a.progress.Step(1)
 	}
-	return nil
+	return a.remember(d, known)
 }
 
 // oneByOne appends messages singly, and skips those that are refused. A full account ends the
@@ -186,16 +185,16 @@ var appendUIDs = lazyregexp.New(`\[APPENDUID \d+ ([0-9:,]+)\]`)
 
 // begin sends an APPEND without the final line break. complete finishes the atomic command.
 func (a appender) begin(d *Session, messages []loaded) (complete func() error) {
-	tag, list, size := d.tag(), make([]Message, len(messages)), 0
+	tag, size := d.tag(), 0
 	fmt.Fprintf(d.w, "%s APPEND %s", tag, quoteIMAP(a.box.target))
-	for i, m := range messages {
+	for _, m := range messages {
 		fmt.Fprintf(d.w, " (%s)", m.list())
 		if validDate(m.Date) {
 			fmt.Fprintf(d.w, " %q", m.Date.Format(imapDate))
 		}
 		fmt.Fprintf(d.w, " {%d+}\r\n", len(m.payload))
 		d.w.Write(m.payload)
-		list[i], size = m.Message, size+len(m.payload)
+		size += len(m.payload)
 	}
 	d.w.Flush() // the writer keeps its error, which answer reports
 	return func() error {
@@ -210,18 +209,17 @@ func (a appender) begin(d *Session, messages []loaded) (complete func() error) {
 			return fmt.Errorf("the server did not return the UIDs of the appended messages: %s", status)
 		}
 		a.result.Octets += int64(size)
-		return a.done(list, expandUIDs(match[1]))
+		return a.done(d, messages, expandUIDs(match[1]))
 	}
 }
 
 // done notes messages that were appended.
-func (a appender) done(messages []Message, uids []uint32) error {
+func (a appender) done(d *Session, messages []loaded, uids []uint32) error {
 	if len(uids) != len(messages) {
 		return fmt.Errorf("%d messages were appended, but the server returned %d UIDs", len(messages), len(uids))
 	}
-	var entries []journalEntry
 	for i, m := range messages {
-		entries = append(entries, a.entryOf(m, uids[i]))
+		messages[i].uid = uids[i]
 		if !validDate(m.Date) {
 			m.drop("the source has no valid date, so the time of the import is used")
 		}
@@ -229,7 +227,7 @@ func (a appender) done(messages []Message, uids []uint32) error {
 	}
 	a.count.Messages += len(messages)
 	a.progress.Step(len(messages))
-	return a.journal.add(entries...)
+	return a.remember(d, messages)
 }
 
 const imapDate = "_2-Jan-2006 15:04:05 -0700"

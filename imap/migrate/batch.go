@@ -5,13 +5,15 @@ import (
 	"context"
 	"errors"
 	"io"
+
+	"trivet/internal/feature/imported"
 )
 
 // Batch sizes. Each batch costs one log command and one disk sync. Batches start small and double,
 // so that an import shows progress at once.
 const (
 	firstBatch   = 100
-	longestBatch = 500
+	longestBatch = imported.MaxBatch
 	batchBytes   = 2 << 20 // a larger batch would need a separate command for each message
 )
 
@@ -21,6 +23,10 @@ type loaded struct {
 	payload []byte
 	err     error
 	uid     uint32 // UID of the existing copy in the target mailbox; 0: there is none
+
+	id   imported.Question
+	copy int // which of the source's copies of this text it is, from 1
+	had  int // how many copies count as imported
 }
 
 // readAhead stages and commits messages in batches, in their order. While one is committed the next

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"trivet/internal/feature/imported"
 )
 
 // copying is the import of one mailbox.
@@ -16,6 +18,9 @@ type copying struct {
 	keys    map[string]bool // keys of the messages at the source
 	present contents        // contents of the target mailbox before anything is appended
 
+	owners map[uint32]journalEntry // entries of the orphans that an earlier run imported, by UID
+
+	absent         int // messages that count as already here, and are not in the target
 	found, skipped int
 	count          Count
 	drops          drops
@@ -35,8 +40,15 @@ func (c *copying) run(ctx context.Context) error {
 	if err := c.checkTarget(); err != nil {
 		return err
 	}
+	if err := c.reviewJournal(); err != nil {
+		return err
+	}
 	fresh, err := c.divide()
 	if err != nil || c.box.All && len(fresh) == 0 && !c.folder.imported() {
+		return err
+	}
+	fresh, needed, err := c.sift(ctx, fresh)
+	if err != nil || !needed {
 		return err
 	}
 	c.noteName(c.box)
@@ -55,6 +67,9 @@ func (c *copying) run(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
+	if _, err := c.record(c.session, []imported.Item{c.folderItem()}); err != nil {
+		return err
+	}
 	if err := c.keepClosed(); err != nil {
 		return err
 	}
@@ -62,6 +77,23 @@ func (c *copying) run(ctx context.Context) error {
 		return err
 	}
 	return c.updateFlags()
+}
+
+// sift leaves out known messages where appending cannot: in a dry run, and before a target is created, which is not
+// needed if the account has had all its mail. A server's messages are not downloaded for that on a first import.
+func (c *copying) sift(ctx context.Context, fresh []Message) (rest []Message, needed bool, err error) {
+	exists := c.tree.ids[c.box.target] != ""
+	if exists && !c.options.DryRun || c.options.Delete || c.options.Restore {
+		return fresh, true, nil
+	}
+
+	repeated, err := c.wasImported()
+	if _, remote := c.source.(*IMAP); err == nil && (repeated || !remote) {
+		fresh, err = c.withoutKnown(ctx, fresh)
+	}
+
+	isNewAndEmpty := c.absent == 0 && (!repeated || c.options.Again)
+	return fresh, exists || len(fresh) > 0 || isNewAndEmpty, err
 }
 
 // upgradeKeys moves the entries that an earlier release wrote to today's keys.
@@ -86,6 +118,14 @@ func (c *copying) report() {
 	c.result.Already += c.count.Already
 	c.result.SkippedMore += c.found - c.count.Messages - c.count.Already - c.skipped
 	c.drops.report(&c.notes)
+	switch {
+	case c.absent == 0:
+	case c.options.Again:
+		c.notes.add("%s: %d messages are here already, in another folder", c.box.Name, c.absent)
+	default:
+		c.notes.add("%s: %d messages count as already here: they are in another folder, or were moved or deleted here since; "+
+			"to get deleted ones back, import with --again (on the page: \"Also import mail that was deleted here\")", c.box.Name, c.absent)
+	}
 }
 
 func (c *copying) skip(m Message, reason error) {
@@ -111,8 +151,13 @@ func (c *copying) refuse(messages []Message, reason error) {
 func (c *copying) checkTarget() (err error) {
 	id, f := c.tree.ids[c.box.target], c.folder
 	if f.imported() && (id == "" || f.target != "" && f.target != id) {
-		c.notes.add("mailbox %q was deleted or replaced here, so %q is imported again",
-			c.box.target, c.box.Name)
+		if c.options.Delete {
+			c.notes.add("mailbox %q was deleted or replaced here, so %q is imported again",
+				c.box.target, c.box.Name)
+		}
+		for _, e := range f.entries {
+			c.uncount(e)
+		}
 		err = c.journal.add(f.entry(journalEntry{Forget: true}))
 	}
 	if err == nil && id != "" {
@@ -154,17 +199,17 @@ func (c *copying) prepare() error {
 // divide returns the messages that are to be appended, and accounts for the others.
 func (c *copying) divide() (fresh []Message, err error) {
 	var elsewhere []journalEntry
-	shown, removed := 0, 0
+	shown := 0
 	for _, m := range c.box.Messages {
 		e, known := c.folder.entries[m.Key]
 		switch {
 		case m.err != nil:
 			c.incomplete = true
 			c.skip(m, m.err)
-		case e.UID != 0:
+		case e.UID != 0 || e.hasDigest():
 			c.count.Already++
 			if !c.present.has(e.UID) {
-				removed++
+				c.absent++
 			}
 			c.drops.add(m.describe(c.box), m.dropped)
 		case m.Elsewhere:
@@ -185,10 +230,6 @@ func (c *copying) divide() (fresh []Message, err error) {
 		c.notes.add("%s: %d messages are not counted again: other mailboxes of the source hold them",
 			c.box.Name, shown)
 	}
-	if removed > 0 {
-		c.notes.add("%s: %d messages count as already here, but were moved or deleted here since",
-			c.box.Name, removed)
-	}
 	return fresh, c.journal.add(elsewhere...)
 }
 
@@ -204,11 +245,6 @@ func (c *copying) appendFresh(ctx context.Context, fresh []Message) error {
 		return err
 	}
 	return c.sweep(cut)
-}
-
-// entryOf returns the journal entry for an imported message.
-func (c *copying) entryOf(m Message, uid uint32) journalEntry {
-	return c.folder.entry(journalEntry{Key: m.Key, UID: uid, Flags: m.list(), Size: m.Size})
 }
 
 // entriesHere yields the entries of all messages that were imported into the target.
@@ -245,7 +281,8 @@ func (c *copying) updateFlags() error {
 		e, now := c.folder.entries[m.Key], m.list()
 		if m.err == nil && c.present.has(e.UID) && e.Flags != now {
 			change := flagChange{without(now, e.Flags), without(e.Flags, now)}
-			changes[change] = append(changes[change], c.entryOf(m, e.UID))
+			e.Flags, e.Size = now, m.Size
+			changes[change] = append(changes[change], c.folder.entry(e))
 		}
 	}
 	if len(changes) > 0 {

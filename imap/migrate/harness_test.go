@@ -52,7 +52,7 @@ func newTrivet(t *testing.T, limits imap.Limits) *trivet {
 	store := storagetest.Open(t, storage.Config{})
 	_, err := store.CreateDomain(t.Context(), "example.org")
 	must(t, err)
-	server := imap.NewServer(imap.Config{Store: store, Limits: limits,
+	server := imap.NewServer(imap.Config{Store: store, Limits: limits, Imported: store.Imported,
 		Auth: auth.NewAuthenticator(store, auth.Config{})})
 	t.Cleanup(func() { server.Shutdown(context.Background()) })
 	return &trivet{store: store, server: server}

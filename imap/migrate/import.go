@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/feature/imported"
 	"trivet/storage"
 )
 
@@ -17,18 +18,22 @@ type Options struct {
 	Into    string   // parent mailbox for the import; empty: the top level
 	Exclude []string // source mailboxes to leave out; * matches any text
 	Largest int64    // maximum message size in bytes; larger messages are skipped
+	// Again also imports the messages that were imported before and have been deleted here.
+	Again bool
+	// Restore neither reads nor extends the account's record of imports.
+	Restore bool
 }
 
 // MaxMessage is the maximum size of an imported message, in bytes.
 const MaxMessage = 256 << 20
 
-// Import copies the source's messages that are not in the journal, and closes the session. Messages
+// Import copies the source's messages that the account has not had, and closes the session. Messages
 // imported before an error are kept and counted in the result, and repeating the call resumes the
 // import.
 func Import(ctx context.Context, d *Session, src Source, journal string, o Options, progress Progress) (Imported, error) {
 	defer d.conn.Close()
 	im := &importing{options: o, source: src, session: d, progress: progress,
-		listed: map[string]bool{}, validities: map[string]string{}, targets: nameSet{},
+		listed: map[string]bool{}, validities: map[string]string{}, targets: nameSet{}, copies: map[imported.Digest]int{},
 		result: Imported{DryRun: o.DryRun, Mailboxes: []Count{}, Skipped: []string{}}}
 	var err error
 	if im.journal, err = openJournal(journal, o.DryRun); err != nil {
@@ -62,6 +67,9 @@ type importing struct {
 	vanished    []*folder         // folders imported earlier that the source no longer has
 	vacated     []string          // local mailboxes that may no longer be needed
 	incomplete  bool              // a part of the source could not be read
+
+	copies     map[imported.Digest]int // how often the source has had each text so far
+	unrecorded bool                    // the server has refused to extend the record
 }
 
 func (im *importing) run(ctx context.Context) (err error) {
@@ -125,6 +133,7 @@ func (im *importing) plan(boxes []Mailbox) {
 	noteUnmatched(im.options.Exclude, boxes, &im.notes)
 	im.chooseTargets(wanted)
 	im.findVanished()
+	im.countKnown()
 
 	for _, box := range wanted {
 		if box.namespace != personal {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"trivet/internal/base/crypt"
+	"trivet/internal/feature/imported"
 )
 
 // journal records an import's progress, one JSON line per message, so that the import can be
@@ -50,7 +51,14 @@ type journalEntry struct {
 	Source string `json:"from,omitempty"`
 	Target string `json:"to,omitempty"`
 	Forget bool   `json:"x,omitempty"` // cancels the earlier entries of the message or mailbox
+
+	// Digest identifies the message in the account's record, and Recorded says that it was written there. A message
+	// with a digest and no UID was left out, because the account had it.
+	Digest   []byte `json:"d,omitempty"`
+	Recorded bool   `json:"r,omitempty"`
 }
+
+func (e journalEntry) hasDigest() bool { return len(e.Digest) == len(imported.Digest{}) }
 
 // entry returns an entry for the folder.
 func (f *folder) entry(e journalEntry) journalEntry {

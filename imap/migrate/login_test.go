@@ -44,9 +44,8 @@ func TestImportOutlivesItsToken(t *testing.T) {
 				return fmt.Sprint("token", tokens), nil
 			}
 			must(t, src.Open(t.Context(), ""))
-			here.journal = t.TempDir() + "/journal"
 			into := fmt.Sprint(i, "-", at)
-			r := here.run(src, Options{Into: into}, 3, 0, 0)
+			r := here.newAccount(t).run(src, Options{Into: into}, 3, 0, 0)
 			if tokens != 2 || r.Mailboxes[0].Mailbox != into+"/B" {
 				t.Errorf("%q at command %d: %d tokens, %+v", ending, at, tokens, r.Mailboxes)
 			}

@@ -25,6 +25,8 @@ type Session struct {
 	r    *bufio.Reader
 	w    *bufio.Writer
 	tags int
+
+	recordless bool // the server does not know the record of imports
 }
 
 // sessionTime is the timeout for each read and write.

@@ -118,7 +118,7 @@ func (p *Part) restoreMail(ctx context.Context, e *excerpt, old, now storage.Acc
 	}
 
 	in := transfer.MailImport{To: transfer.Account{Address: now.Address}}
-	in.Into = p.Into
+	in.Into, in.Restore = p.Into, true
 	if p.Missing || p.Folder != "" && p.Into == "" {
 		// The comparison makes a repeat resume. A lasting journal would skip what is lost again.
 		in.Journal = e.folder.Path("state/import.journal")

@@ -179,6 +179,7 @@ func (j *ImportJobs) importServer(
 		To: Account{Address: who.Address},
 		Options: migrate.Options{
 			Into:    from.Into,
+			Again:   from.Again,
 			Largest: int64(j.replica.Effective().MaxMessageSize),
 		},
 	}
@@ -344,7 +345,7 @@ func (j *ImportJobs) StopImport(account int64) {
 }
 
 // ImportFile implements [mail.Mover].
-func (j *ImportJobs) ImportFile(who storage.Account, mailbox string, file io.Reader) (err error) {
+func (j *ImportJobs) ImportFile(who storage.Account, mailbox string, again bool, file io.Reader) (err error) {
 	ctx, a, err := j.claim(who.ID)
 	if err != nil {
 		return err
@@ -372,12 +373,12 @@ func (j *ImportJobs) ImportFile(who storage.Account, mailbox string, file io.Rea
 	if err != nil {
 		return importFailure(ctx, err)
 	}
-	// An upload has no stable name, so its journal is temporary. Messages imported earlier are
-	// recognized by their content.
+	// An upload has no stable name, so its journal is temporary. The account's record knows the
+	// messages that were imported earlier.
 	o := &MailImport{
 		To:      Account{Address: who.Address},
 		Journal: filepath.Join(dir, "journal"),
-		Options: migrate.Options{Largest: largest},
+		Options: migrate.Options{Largest: largest, Again: again},
 	}
 	j.begin(ctx, a, who, &mail.Moving{Source: mailbox, File: true}, o,
 		src, func(err error) error {

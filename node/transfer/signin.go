@@ -24,7 +24,7 @@ func (j *ImportJobs) requireSignIn(who storage.Account, from mail.Elsewhere) err
 	ctx, cancel := context.WithTimeout(context.Background(), importConnectTime)
 	defer cancel()
 	url, err := j.SignIns.BeginSignIn(ctx, who.ID,
-		fetch.Request{Server: from.Server, User: from.User, Mailbox: from.Into, Import: true})
+		fetch.Request{Server: from.Server, User: from.User, Mailbox: from.Into, Import: true, Again: from.Again})
 	if _, noClient := errors.AsType[*fetch.Failure](err); noClient {
 		return mail.HitchPassword
 	}
@@ -35,8 +35,8 @@ func (j *ImportJobs) requireSignIn(who storage.Account, from mail.Elsewhere) err
 }
 
 // ImportSignedIn starts the import for which the user has signed in. The tokens stay in memory.
-func (j *ImportJobs) ImportSignedIn(who storage.Account, s fetch.Source) error {
-	from := mail.Elsewhere{Server: s.Server, User: s.User, Into: s.Mailbox}
+func (j *ImportJobs) ImportSignedIn(who storage.Account, s fetch.Source, again bool) error {
+	from := mail.Elsewhere{Server: s.Server, User: s.User, Into: s.Mailbox, Again: again}
 	err := j.importServer(who, from, j.SignIns.Tokens(&s))
 	if failure, ok := errors.AsType[mail.Hitch](err); failure == mail.HitchLogin {
 		return web.NewPhrase("fetch.problem-login")

@@ -31,7 +31,7 @@ type Config struct {
 	Shell   *web.Shell
 	Service *fetch.Service
 	// Import starts an import with OAuth credentials, below the source's Mailbox.
-	Import func(storage.Account, fetch.Source) error
+	Import func(who storage.Account, from fetch.Source, again bool) error
 	// NoteChange writes to the audit log.
 	NoteChange func(by, operation, subject string, err error)
 }
@@ -176,7 +176,7 @@ func (p *page) signedIn() (_ string, err error) {
 	source := p.Form.Source(p.visit.Account.ID)
 	source.OAuth = credentials
 	if p.Form.Import {
-		return "/mail/settings/moving", p.cfg.Import(p.visit.Account, source)
+		return "/mail/settings/moving", p.cfg.Import(p.visit.Account, source, p.Form.Again)
 	}
 	return path, p.save(source)
 }

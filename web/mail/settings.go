@@ -154,7 +154,7 @@ func (m *settingsPages) readPart(r *http.Request, v *web.Visit, p *pageData, s *
 	case transferTab:
 		s.Moving, s.Largest = m.mover.Import(v.Account.ID), m.maxMbox
 		s.Notes = m.mover.ExportNotes(v.Account.ID)
-		s.Elsewhere = Elsewhere{Server: r.PostFormValue("server"), User: r.PostFormValue("user"),
+		s.Elsewhere = Elsewhere{Again: r.PostFormValue("again") != "", Server: r.PostFormValue("server"), User: r.PostFormValue("user"),
 			Into: r.PostFormValue("into"), Pin: r.PostFormValue("pin")}
 		s.Login, err = m.remoteLogin(ctx, importErr)
 	case "reading", "folders", "labels", "keys":

@@ -21,8 +21,8 @@ type Mover interface {
 	// ImportServer logs in to another server and starts importing its mail.
 	ImportServer(who storage.Account, from Elsewhere) error
 	// ImportFile reads an mbox, a message or a ZIP file of them to its end, and starts importing
-	// the messages into a mailbox.
-	ImportFile(who storage.Account, mailbox string, file io.Reader) error
+	// the messages into a mailbox. With again, those that were deleted here are imported too.
+	ImportFile(who storage.Account, mailbox string, again bool, file io.Reader) error
 	// Import returns an account's latest import, which may still run here or on another node, or
 	// nil.
 	Import(account int64) *Moving
@@ -60,6 +60,7 @@ type Elsewhere struct {
 	Into     string // the mailbox below which everything is imported, if any
 	Pin      string // the fingerprint of a certificate that the user trusts, if any
 	Mirror   bool   // keep names and UIDs, and follow the source
+	Again    bool   // also import what was deleted here
 }
 
 // Moving is the progress or the result of an import.
@@ -129,19 +130,20 @@ const transferTab = "moving"
 func (m *settingsPages) importServer(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	from := Elsewhere{Server: strings.TrimSpace(r.PostFormValue("server")),
 		User: strings.TrimSpace(r.PostFormValue("user")), Password: r.PostFormValue("password"),
-		Pin:  r.PostFormValue("pin"),
+		Pin: r.PostFormValue("pin"), Again: r.PostFormValue("again") != "",
 		Into: strings.Trim(oneLine(r.PostFormValue("into")), storage.Delimiter+" ")}
 	return m.showTransfer(w, r, v, m.mover.ImportServer(v.Account, from))
 }
 
 // importFile streams the upload to the mover, because it is too large to be stored twice. The
-// mailbox precedes the file in the form.
+// other fields precede the file in the form.
 func (m *settingsPages) importFile(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	form, err := r.MultipartReader()
 	if err != nil {
 		return &storage.Error{Op: "import", Kind: storage.KindInvalid, Err: err}
 	}
 	var mailbox service.Mailbox
+	again := false
 	for {
 		part, err := form.NextPart()
 		switch {
@@ -155,8 +157,10 @@ func (m *settingsPages) importFile(w http.ResponseWriter, r *http.Request, v *we
 			if mailbox, err = m.user(v).OwnMailbox(r.Context(), parseID(string(id))); err != nil {
 				return err
 			}
+		case part.FormName() == "again":
+			again = true
 		case part.FormName() == "file" && mailbox.ID != 0:
-			err := m.mover.ImportFile(v.Account, mailbox.Name, &limitedFile{part, m.maxMbox})
+			err := m.mover.ImportFile(v.Account, mailbox.Name, again, &limitedFile{part, m.maxMbox})
 			return m.showTransfer(w, r, v, err)
 		}
 	}

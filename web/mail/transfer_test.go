@@ -15,7 +15,7 @@ import (
 
 func (h *house) ImportServer(storage.Account, Elsewhere) error { return HitchBusy }
 
-func (h *house) ImportFile(_ storage.Account, mailbox string, file io.Reader) error {
+func (h *house) ImportFile(_ storage.Account, mailbox string, _ bool, file io.Reader) error {
 	text, err := io.ReadAll(file)
 	h.brought = mailbox + ": " + string(text)
 	return err

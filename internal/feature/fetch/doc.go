@@ -11,6 +11,8 @@
 // snapshot may reuse UIDs, so a message that an earlier pass marked is read again before it is deleted.
 // After a restore of this server, mail from after the backup is fetched again if the source still has it.
 //
+// A message that the account has, or has imported, only gets its mark; see package imported.
+//
 // A source uses TLS unless it is imap:// on this machine; see migrate.Server.
 //
 // Its feature.Part, with the operations and findings, is in node/fetching, and its pages in web/fetching.

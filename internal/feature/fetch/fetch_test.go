@@ -354,3 +354,19 @@ func TestAddRefuses(t *testing.T) {
 		t.Error("logins are not limited")
 	}
 }
+
+func TestFetchAddsNothingThatTheAccountHasOrHad(t *testing.T) {
+	f := newFixture(t)
+	f.arrive("one", "two")
+	f.add(false)
+	f.after(0, "one two", "")
+	archive, err := f.Store.Mailbox(f.ctx, f.ann.ID, "Archive")
+	f.Must(err)
+	first := []storage.Range{{First: 1, Last: f.AllItems(f.Inbox(f.ann), 0)[0].UID}}
+	f.Must(storagetest.ErrorOf(f.Store.Move(f.ctx, f.Inbox(f.ann).ID, first, archive.ID)))
+
+	f.Must(f.Store.Fetching.Remove(f.ctx, f.source.Ref))
+	f.arrive("three")
+	f.add(false)
+	f.after(0, "two three", "")
+}

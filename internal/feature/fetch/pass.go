@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
@@ -13,7 +14,9 @@ import (
 
 	"trivet/imap/migrate"
 	"trivet/internal/feature/fetch/state"
+	"trivet/internal/feature/imported"
 	"trivet/internal/mail/submit"
+	"trivet/storage"
 	"trivet/storage/message"
 )
 
@@ -39,6 +42,9 @@ type pass struct {
 	renumbered map[string][]state.Key // the marks of messages that may return with another key, by digest
 	skipped    []string               // the reasons
 	more       bool                   // the turn ended before the last message
+
+	copies map[string]int  // how many messages of the source are marked with each digest
+	taken  []imported.Item // what is still to be written into the account's record of imports
 }
 
 // fetch makes a pass, and reports whether another should follow at once.
@@ -46,7 +52,7 @@ func (s *Service) fetch(ctx context.Context, source *Source) (more bool, err err
 	ctx, cancel := context.WithTimeout(ctx, passTime)
 	defer cancel()
 	p := &pass{Service: s, source: source, seen: map[uint32]string{}, unverified: map[uint32]string{},
-		renumbered: map[string][]state.Key{}}
+		renumbered: map[string][]state.Key{}, copies: map[string]int{}}
 	if p.remote, err = s.open(ctx, source); err != nil {
 		return false, err
 	}
@@ -69,6 +75,7 @@ func (p *pass) loadSeen(ctx context.Context) error {
 	marks, err := p.state.Seen(ctx, p.source.Ref)
 	var forget []state.Key
 	for _, m := range marks {
+		p.copies[m.Digest]++
 		switch current := m.Key == p.remote.key(m.UID); {
 		case current && p.remote.has(m.UID) && p.source.Delete && m.Digest != "":
 			p.unverified[m.UID] = m.Digest
@@ -101,7 +108,8 @@ func (p *pass) pending() []uint32 {
 	return append(fresh, again...)
 }
 
-func (p *pass) takePending(ctx context.Context) error {
+func (p *pass) takePending(ctx context.Context) (err error) {
+	defer func() { err = cmp.Or(err, p.recordTaken(ctx)) }()
 	begun, before := time.Now(), len(p.seen)
 	for _, uid := range p.pending() {
 		if taken := len(p.seen) - before; taken == perTurn || taken > 0 && time.Since(begun) > turnTime {
@@ -137,7 +145,48 @@ func (p *pass) take(ctx context.Context, key state.Key) error {
 		p.skip(m, unreadable)
 		return nil
 	}
-	return p.deliver(ctx, mark, m, text)
+	return p.deliverUnlessKnown(ctx, mark, m, text)
+}
+
+// deliverUnlessKnown passes over a message that the account has, or has imported before. Unless the account still has
+// those very bytes, the mark gets no digest, so the source keeps what may be the last copy.
+func (p *pass) deliverUnlessKnown(ctx context.Context, mark state.Seen, m migrate.Message, text []byte) error {
+	id := migrate.Identify(text)
+	answers, err := p.cfg.Store.Imported.Ask(ctx, p.source.Account, []imported.Question{id})
+	if err != nil {
+		return err
+	}
+
+	number := p.copies[mark.Digest] + 1
+	switch had := answers[0]; {
+	case number <= had.Present:
+		err = p.record(ctx, mark, state.Progress{})
+	case number <= had.Recorded:
+		err = p.record(ctx, state.Seen{Key: mark.Key}, state.Progress{})
+	default:
+		err = p.deliver(ctx, mark, m, text)
+	}
+
+	if _, marked := p.seen[mark.UID]; marked {
+		p.copies[mark.Digest] = number
+		p.taken = append(p.taken, imported.Item{Digest: id.Digest, Copies: number})
+	}
+	return err
+}
+
+// recordTaken tells later imports of the messages of this pass. A full record does not stop fetching, which has its marks.
+func (p *pass) recordTaken(ctx context.Context) error {
+	record := p.cfg.Store.Imported
+	if !record.Records() {
+		return nil
+	}
+
+	for items := range slices.Chunk(p.taken, imported.MaxBatch) {
+		if err := record.Record(ctx, p.source.Account, items); err != nil && storage.KindOf(err) != storage.KindTooLarge {
+			return err
+		}
+	}
+	return nil
 }
 
 func read(m migrate.Message) ([]byte, error) {

@@ -94,6 +94,7 @@ type Request struct {
 	Delete       bool   `json:",omitempty"`
 	NewOnly      bool   `json:",omitempty"`
 	Import       bool   `json:",omitempty"`
+	Again        bool   `json:",omitempty"` // the import also takes what was deleted here
 }
 
 // Source returns the requested source, without credentials.
