@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
 	"trivet/internal/base/printable"
 	"trivet/internal/storage/importtrial"
@@ -42,13 +43,11 @@ func (o *csvOptions) flags(cmd *cobra.Command) {
 	f.BoolVar(&o.SkipTotals, "skip-totals", false,
 		"for CSV: also leave out the rows that only may be totals")
 	f.BoolVar(&o.SkipInvalid, "skip-invalid", false,
-		"for CSV: import the valid rows even if others are invalid")
-	f.BoolVar(&o.AllTypes, "all-types", false,
-		"for CSV: also recognise booleans, ISO times and written dates, and NA beside them as NULL")
-	f.BoolVar(&o.AsShown, "as-shown", false,
-		"like --all-types, and take what a sheet shows: 19% is 19, and merged cells count for each of their rows")
-	f.BoolVar(&o.AsConsole, "as-console", false,
-		"read the file as the console does: like --as-shown, and also long decimals, two-digit years and amounts")
+		"for CSV: import the valid rows even if others are invalid, or have a word among numbers or dates")
+	f.Bool("as-shown", true,
+		"for a workbook: take 19% as 19, and merged cells for each of their rows; =false takes 0.19. A workbook with 19% needs one of the two")
+	f.Bool("as-console", true, "read the file as the console does, which is the only way; written out, it means --as-shown")
+	f.Bool("all-types", true, "recognise booleans, ISO times, written dates and NA, as is always done; --column NAME=text keeps text")
 	f.BoolVar(&o.NoHeader, "no-header", false,
 		"the first row is data; the columns are those of the table in order, or column_1 and so on")
 	f.BoolVar(&o.PadRows, "pad-rows", false, "for CSV: take the missing last fields of a row as empty")
@@ -61,10 +60,22 @@ func (o *csvOptions) flags(cmd *cobra.Command) {
 		"for two-digit years, in one column or all: past, 1900 or 2000; may be repeated")
 	f.StringArrayVar(&o.Nulls, "null", nil, "for CSV: a text that stands for NULL in every column; may be repeated")
 	f.StringVar(&o.Sheet, "sheet", "", "for a workbook: the sheet, if several have values")
-	f.StringVar(&o.List, "list", "", "for JSON: the key of the list whose objects are the rows, such as orders or data.orders")
+	f.StringVar(&o.List, "list", "", "for JSON: the key of the list whose objects are the rows, such as data.orders, or . for the whole object as one row")
 	f.TextVar(&o.existing, "existing", importtrial.Existing(""),
 		"`WHAT` becomes of rows that the table has already: add, skip or, with a key, replace")
-	f.BoolVar(&o.dryRun, "dry-run", false, "for a table: try the import, keep nothing, and show what the table would hold")
+	f.BoolVar(&o.dryRun, "dry-run", false, "for a table: try the import, keep nothing, show what the table would hold, and fail if the import would")
+}
+
+// choose takes the flags that are on by default, if they are written out.
+func (o *csvOptions) choose(cmd *cobra.Command) error {
+	for _, name := range sheet.Switches {
+		if f := cmd.Flags().Lookup(name); f.Changed {
+			if err := o.Choose(name, f.Value.String() == "true"); err != nil {
+				return cli.UsageOf(cmd, fmt.Errorf("--%w; --column NAME=text keeps a column as text", err))
+			}
+		}
+	}
+	return nil
 }
 
 // readingsFlag collects the NAME=KIND values of --column.
@@ -172,21 +183,16 @@ func printPreview(w io.Writer, l *sheet.Layout) {
 	}
 }
 
-// confirmLayout prints the warnings about an import, whose trial may be nil. If any of the layout was guessed, it
-// also prints that and, on a terminal, asks for confirmation.
-func (c databaseCommands) confirmLayout(l *sheet.Layout, trial *importtrial.Report) error {
-	shows := l.Guessed() && !c.JSON
-	table := tabwriter.NewWriter(c.Err, 0, 0, 2, ' ', 0)
-	if shows {
-		printLayout(table, l)
-		printFirstValues(table, l, trial)
-	}
-	for _, warning := range warningsOf(l, trial) {
-		fmt.Fprintln(table, "warning:", warning)
+// confirmLayout prints the layout if any of it was guessed and, on a terminal, asks for confirmation.
+func (c databaseCommands) confirmLayout(l *sheet.Layout) error {
+	if !l.Guessed() || c.JSON {
+		return nil
 	}
 
-	if err := table.Flush(); err != nil || !shows || !isTerminal(c.In) ||
-		!isTerminal(printable.Unwrap(c.Err)) {
+	table := tabwriter.NewWriter(c.Err, 0, 0, 2, ' ', 0)
+	printLayout(table, l)
+	printPreview(table, l)
+	if err := table.Flush(); err != nil || !isTerminal(c.In) || !isTerminal(printable.Unwrap(c.Err)) {
 		return err
 	}
 

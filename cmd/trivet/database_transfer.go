@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -17,7 +18,6 @@ import (
 	"trivet/internal/base/csvfile"
 	"trivet/internal/base/durable"
 	"trivet/internal/base/xlsx"
-	"trivet/internal/storage/csvtype"
 	"trivet/internal/storage/question"
 	"trivet/node/transfer"
 	"trivet/storage/sqlfile"
@@ -108,10 +108,14 @@ func (c databaseCommands) databaseImportCommand() *cobra.Command {
 			"run the same command again to resume")
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := o.csv.choose(cmd); err != nil {
+			return err
+		}
 		password, err := o.resolve(cmd, c.Invocation, args[1])
 		if err != nil {
 			return err
 		}
+
 		o.database = args[0]
 		return c.importDatabase(cmd.Context(), o, args[1], password)
 	}
@@ -126,7 +130,6 @@ func (c databaseCommands) importDatabase(
 	target.Mail = false // the file may be somebody else's
 
 	if file.Table != "" {
-		o.csv.AllTypes = o.csv.AllTypes || o.csv.AsShown
 		file.Layout, err = target.Inspect(ctx, file, o.csv.Options)
 		if _, several := errors.AsType[*xlsx.ChoiceError](err); several {
 			return fmt.Errorf("%w, or choose it with --sheet", err)
@@ -135,23 +138,20 @@ func (c databaseCommands) importDatabase(
 			return err
 		}
 		if o.csv.dryRun {
-			result := dryRun{file.Layout, target.Try(ctx, file, o.parts)}
-			if e := result.Trial.Existing; e != nil && file.Existing == "" {
-				return errors.Join(c.Print(result, result.print), e)
-			}
-			return c.Print(result, result.print)
+			result := dryRun{file.Layout, file.Layout.Questions(), target.Try(ctx, file, o.parts)}
+			return errors.Join(c.Print(result, result.print), result.err(file.Existing))
 		}
 
-		if err := errors.Join(file.Layout.Undecided(), file.Layout.LostCodes()); err != nil {
+		if err := file.Layout.Err(); err != nil {
 			return fmt.Errorf("%w\nnothing was imported", err)
 		}
-		if err := c.confirmLayout(file.Layout, tryFirst(ctx, target, file, o)); err != nil {
+		if err := c.confirmLayout(file.Layout); err != nil {
 			return err
 		}
 	}
 
 	result, err := target.ImportFile(ctx, file, o.parts, cli.NewProgressBar(c.Err, false))
-	if _, isRow := errors.AsType[*sqlfile.ScriptError](err); isRow && file.Layout != nil && !o.triesAll() && !o.parts {
+	if _, isRow := errors.AsType[*sqlfile.ScriptError](err); isRow && file.Layout != nil && !o.parts {
 		c.explainRefusal(ctx, target, file)
 	}
 	if err != nil {
@@ -198,32 +198,13 @@ func printSkipped(w io.Writer, l *sheet.Layout) {
 	if len(l.Skipped) > l.Invalid() {
 		fmt.Fprintln(w, "--keep-all-rows imports totals, units and further headers too")
 	}
-	if l.SuspectHeader.Line != 0 {
-		fmt.Fprintf(w, "line %d is treated as data, but may be a second header: %q\n",
-			l.SuspectHeader.Line, l.SuspectHeader.Text)
-	}
-
-	for _, row := range l.Suspects {
-		fmt.Fprintf(w, "line %d is treated as data, but may be a total: %q\n", row.Line, row.Text)
-	}
-
-	if len(l.Suspects) > 0 {
-		fmt.Fprintln(w, "--skip-totals leaves out the rows that may be totals")
-	}
 
 	for _, n := range l.Notes {
-		switch {
-		case adviceOn(l, n) != "": // it is a warning
-		case n.Kind == "century":
-			fmt.Fprintf(w, "%s; --century chooses another\n", remarkOn(n))
-		case n.Kind == "zone":
-			fmt.Fprintf(w, "%s; --zone chooses another\n", remarkOn(n))
-		default:
-			fmt.Fprintln(w, remarkOn(n))
+		remark := strings.TrimPrefix(n.Column+": "+strings.TrimSuffix(sql.Remark(n).String(), "."), ": ")
+		if n.Kind == "century" || n.Kind == "zone" {
+			remark += "; --" + n.Kind + " chooses another"
 		}
-	}
-	if !l.AsShown && slices.ContainsFunc(l.Notes, csvtype.OffersChoice) {
-		fmt.Fprintln(w, "the stored values are imported; --as-shown takes those that the sheet shows")
+		fmt.Fprintln(w, remark)
 	}
 }
 

@@ -7,14 +7,14 @@ import (
 	"trivet/internal/base/lazyregexp"
 )
 
-// AsText describes a column whose cells are mostly numbers or dates, and of which some would be stored as text.
-type AsText struct {
-	Column string `json:"column"`
-	Count  int    `json:"count"` // of the cells that would be stored as text
+// asText describes a column whose cells are mostly numbers or dates, and of which some would be stored as text.
+type asText struct {
+	Count int // of the cells that would be stored as text
 	// Odd counts the cells that are not written like most others, and First has the first of them. There may be
 	// none, as in a column of 01/02/2026, whose order is open.
-	Odd   int    `json:"odd"`
-	First []Cell `json:"first_odd,omitempty"`
+	Odd   int
+	First []Cell
+	usual usualSpelling
 }
 
 var (
@@ -26,9 +26,9 @@ var (
 	plainNumber  = lazyregexp.New(`^\s*[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?\s*$`)
 )
 
-// findAsText sets AsText. It judges by the values that the table would get, whatever has kept them from being
+// findAsText sets the asText of the columns. It judges by the values that the table would get, whatever has kept them from being
 // converted, and so reads the file again. Most files have no column that needs this.
-func (l *Layout) findAsText(file io.Reader, guesses []*guess) error {
+func (l *Layout) findAsText(file io.ReadSeeker, guesses []*guess) error {
 	var all []*census
 	for i := range l.Columns {
 		if c := &l.Columns[i]; l.mayBeAsText(c, guesses[c.field]) {
@@ -36,7 +36,7 @@ func (l *Layout) findAsText(file io.Reader, guesses []*guess) error {
 		}
 	}
 
-	if _, canSeek := file.(io.Seeker); all == nil || !canSeek {
+	if all == nil {
 		return nil
 	}
 	if err := rewind(file); err != nil {
@@ -60,7 +60,7 @@ func (l *Layout) findAsText(file io.Reader, guesses []*guess) error {
 
 	for _, c := range all {
 		if c.asText > 0 && !c.isMostlyWords() && !c.worksAsText() {
-			l.AsText = append(l.AsText, c.describe())
+			c.column.asText = c.describe()
 		}
 	}
 	return nil
@@ -68,8 +68,14 @@ func (l *Layout) findAsText(file io.Reader, guesses []*guess) error {
 
 // mayBeAsText rules out columns by what the first reading of the file has shown.
 func (l *Layout) mayBeAsText(c *Column, g *guess) bool {
-	isChosen := c.Reason == Chosen && c.Reading == Text || c.Widen == "text"
-	if isChosen || l.Lossless || g.isPhone || versionName.MatchString(c.Name) || 2*(g.digitCells+g.otherValues) <= g.cells() {
+	if c.Reason == Chosen || c.Widen == "text" || l.isExact() {
+		return false
+	}
+	if c.target == numberTarget || c.target == timeTarget { // PostgreSQL's types know more dates, and refuse the rest
+		return (c.target == numberTarget || l.given.TextTimes) && c.Choices[0] == "" && (c.Reading == Text || g.stray.Line != 0)
+	}
+
+	if g.isPhone || versionName.MatchString(c.Name) || g.isMostlyWords(g.cells()-g.digitCells-g.otherValues) {
 		return false
 	}
 	if g.digitCells == g.cells() && c.target != anyTarget && !amountName.MatchString(c.Name) { // only codes stay text
@@ -79,12 +85,22 @@ func (l *Layout) mayBeAsText(c *Column, g *guess) bool {
 	switch c.target {
 	case newColumn:
 		return c.Type == "TEXT"
-	case numberTarget, timeTarget: // PostgreSQL's types convert a text, or refuse it
-		return l.given.TextTimes && (c.Reading == Text || g.stray.Line != 0)
 	case anyTarget:
-		return !isBinaryType(c.declared)
+		return !isBinaryType(c.declared) && g.kinds[textKind] == 0
 	}
-	return c.target == textTarget
+	return c.target == textTarget && g.kinds[textKind] < g.cells() // or else both the file and the table say text
+}
+
+// isMostlyWords reports whether a column with so many cells that are no numbers or dates is one of text. A column of
+// amounts is that only if it has nothing else, and a typed column of a table never.
+func (g *guess) isMostlyWords(words int) bool {
+	switch {
+	case g.target.typed():
+		return false
+	case g.isMoney:
+		return words >= g.cells()
+	}
+	return 2*words >= g.cells()
 }
 
 // staysText reports whether the column's table would keep a value as text, or as a date that does not sort.
@@ -94,9 +110,9 @@ func (c *Column) staysText(v any) bool {
 	case !isText:
 		return false
 	case c.target == numberTarget:
-		return !plainNumber.MatchString(text)
+		return !plainNumber.MatchString(text) && !notFinite.MatchString(text)
 	case c.target == timeTarget:
-		return !sortableDate.MatchString(text)
+		return !sortableDate.MatchString(text) && !notFinite.MatchString(text)
 	}
 	return true
 }
@@ -104,7 +120,7 @@ func (c *Column) staysText(v any) bool {
 // add counts the column's cell in a row.
 func (c *census) add(l *Layout, row record) {
 	cell, kind := row.fields[c.column.field], row.kind(c.column.field)
-	if !c.guess.counts(cell, kind) {
+	if !c.guess.counts(cell, kind) || notFinite.MatchString(cell) && c.guess.target.typed() {
 		return
 	}
 
@@ -121,16 +137,17 @@ func (c *census) add(l *Layout, row record) {
 // worksAsText reports whether nobody would miss a type: the values are ISO dates, or whole numbers that serve as
 // codes or telephone numbers.
 func (c *census) worksAsText() bool {
+	if c.column.target.typed() {
+		return false
+	}
 	if !c.hasUnsortable {
-		return c.column.target != timeTarget // there, max() would prefer a word to every date
+		return c.column.target != newColumn // max() prefers a word to every date, but that table has chosen text
 	}
 	if c.has(func(s spelling) bool { return s.fine }) || amountName.MatchString(c.column.Name) {
 		return false
 	}
 
-	isMeant := c.column.target == textTarget || c.guess.options.JSON && c.guess.kinds[numberKind] == 0
-	isCode := c.has(func(s spelling) bool { return s.code }) || namesCodes(c.column.Name)
-	return isMeant || isCode && c.column.target != numberTarget
+	return c.column.target == textTarget || c.has(func(s spelling) bool { return s.code }) || namesCodes(c.column.Name)
 }
 
 // namesCodes reports whether a column is named like one of codes or telephone numbers.

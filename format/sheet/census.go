@@ -69,7 +69,7 @@ func mayBeDate(cell string) bool {
 }
 
 func spellingOf(cell string, k kind) (s spelling) {
-	if !mayBeValue(cell) {
+	if !mayBeValue(cell) || likeAddress.MatchString(cell) {
 		return s
 	}
 
@@ -140,24 +140,42 @@ func (c *census) groupOf(s spelling) int {
 	return slices.IndexFunc(c.groups, func(g group) bool { return g.spelling == s })
 }
 
-// isMostlyWords reports whether the cells so far show that at most half of all are numbers or dates.
+// isMostlyWords reports whether the cells so far show that the column is one of text.
 func (c *census) isMostlyWords() bool {
 	i := c.groupOf(spelling{})
-	return i >= 0 && 2*c.groups[i].count >= c.guess.cells()
+	return i >= 0 && c.guess.isMostlyWords(c.groups[i].count)
 }
 
-// oddGroups returns the groups that disagree with the commonest reading and unit.
-func (c *census) oddGroups() []group {
-	fewest := c.groups
-	for _, usual := range c.groups {
-		for i := range spelledReadings {
-			odd := slices.DeleteFunc(slices.Clone(c.groups), func(g group) bool { return g.agrees(i, usual.unit) })
-			if usual.fits[i] && sizeOf(odd) < sizeOf(fewest) {
-				fewest = odd
+// usualSpelling is the commonest reading and unit of a column.
+type usualSpelling struct {
+	index int // in spelledReadings
+	unit  string
+	first Cell // that has it, or else the column's first
+}
+
+func (u usualSpelling) reading() Reading { return spelledReadings[u.index] }
+
+func (u usualSpelling) admits(cell string, k kind) bool {
+	return spellingOf(cell, k).agrees(u.index, u.unit)
+}
+
+// oddGroups returns the groups that disagree with the usual spelling, which fits the type of the table's column.
+func (c *census) oddGroups() (fewest []group, usual usualSpelling) {
+	fewest = c.groups
+	for _, candidate := range c.groups {
+		for i, r := range spelledReadings {
+			odd := slices.DeleteFunc(slices.Clone(c.groups), func(g group) bool { return g.agrees(i, candidate.unit) })
+			if candidate.fits[i] && sizeOf(odd) < sizeOf(fewest) && slices.Contains(c.column.target.readings(), r) {
+				fewest, usual = odd, usualSpelling{i, candidate.unit, candidate.first[0]}
 			}
 		}
 	}
-	return fewest
+
+	if usual.first.Line == 0 {
+		usual.first = c.groups[0].first[0]
+		usual.index = max(slices.Index(spelledReadings[:], c.column.target.readings()[0]), 0)
+	}
+	return fewest, usual
 }
 
 func sizeOf(groups []group) (cells int) {
@@ -167,9 +185,9 @@ func sizeOf(groups []group) (cells int) {
 	return cells
 }
 
-func (c *census) describe() AsText {
-	odd := c.oddGroups()
-	t := AsText{Column: c.column.Name, Count: c.asText, Odd: sizeOf(odd)}
+func (c *census) describe() asText {
+	odd, usual := c.oddGroups()
+	t := asText{Count: c.asText, Odd: sizeOf(odd), usual: usual}
 	for _, g := range odd {
 		t.First = append(t.First, g.first...)
 	}

@@ -64,11 +64,11 @@ func (g *guess) trustsShortYears(h *hypothesis) bool {
 	if g.target == timeTarget {
 		isPlausible = len(ordersOf(h.unsure.Text)) < 2
 	}
-	return h.isDate() && isPlausible && (g.options.AsConsole || g.century != "")
+	return h.isDate() && isPlausible
 }
 
 // needsCentury reports whether a date would lie years ahead, unless the user chooses its century.
 func (g *guess) needsCentury(h *hypothesis) bool {
 	latest, _ := strconv.Atoi(h.century.Stored) // 0 if all years have four digits
-	return g.options.AsConsole && g.century == "" && latest > time.Now().Year()+1
+	return g.century == "" && latest > time.Now().Year()+1
 }

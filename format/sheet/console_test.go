@@ -9,23 +9,20 @@ import (
 	"trivet/internal/testkit/workbooks"
 )
 
-func TestReadingAsTheConsole(t *testing.T) {
-	for _, c := range []struct{ file, console, asShown string }{
-		{"v\n884.5224489795918366", "REAL: 884.5224489795918366", "TEXT: 884.5224489795918366"},
-		{"v\n1.5E10\n2", "REAL: 1.5E10 2", "TEXT: 1.5E10 2"},
-		{"v\n05.01.26", "DATE: 2026-01-05", "TEXT: 05.01.26"},
-		{"v\n13 Feb 26", "DATE: 2026-02-13", "TEXT: 13 Feb 26"},
-		{"v\n2026/03/14 09:30:00+00", "TIMESTAMPTZ: 2026-03-14 09:30:00+00", "TEXT: 2026/03/14 09:30:00+00"},
-		{"v\n1.3.11", "TEXT: 1.3.11", "TEXT: 1.3.11"},
-		{"v\n12345678901234567890", "TEXT: 12345678901234567890", "TEXT: 12345678901234567890"},
-		{"Fee,Credit,Credit card\n2,,", "NUMERIC|NUMERIC|TEXT: 2||", "INTEGER|TEXT|TEXT: 2||"},
-		{"Phone\n6135550114", "TEXT: 6135550114", "INTEGER: 6135550114"},
+func TestRareSpellings(t *testing.T) {
+	for _, c := range []struct{ file, want string }{
+		{"v\n884.5224489795918366", "REAL: 884.5224489795918366"},
+		{"v\n1.5E10\n2", "REAL: 1.5E10 2"},
+		{"v\n05.01.26", "DATE: 2026-01-05"},
+		{"v\n13 Feb 26", "DATE: 2026-02-13"},
+		{"v\n2026/03/14 09:30:00+00", "TIMESTAMPTZ: 2026-03-14 09:30:00+00"},
+		{"v\n1.3.11", "TEXT: 1.3.11"},
+		{"v\n12345678901234567890", "TEXT: 12345678901234567890"},
+		{"Fee,Credit,Credit card\n2,,", "NUMERIC|NUMERIC|TEXT: 2||"},
+		{"Phone\n6135550114", "TEXT: 6135550114"},
 	} {
-		if got := outcome(t, c.file, Options{AsConsole: true}); got != c.console {
-			t.Errorf("%q: got %s, want %s", c.file, got, c.console)
-		}
-		if got := outcome(t, c.file, Options{Dialect: Dialect{AsShown: true}}); got != c.asShown {
-			t.Errorf("%q as shown: got %s, want %s", c.file, got, c.asShown)
+		if got := outcome(t, c.file, Options{}); got != c.want {
+			t.Errorf("%q: got %s, want %s", c.file, got, c.want)
 		}
 	}
 }
@@ -40,7 +37,7 @@ func TestCenturies(t *testing.T) {
 		"1900": fmt.Sprintf("DATE: %d-03-14 1901-01-30", soon-100),
 		"2000": fmt.Sprintf("DATE: %d-03-14 2001-01-30", soon),
 	} {
-		o := Options{AsConsole: true}
+		o := Options{}
 		if century != "" {
 			o.Centuries = map[string]string{"born": century}
 		}
@@ -57,16 +54,15 @@ func TestHyphenatedShortDatesNeedTheirOrder(t *testing.T) {
 		Options
 		cells, want string
 	}{
-		{Options{AsConsole: true}, "24-12-23_15-01-24", "TEXT: 24-12-23 15-01-24"},
-		{Options{AsConsole: true}, "77-11-18", "TEXT: 77-11-18"}, // a bank's sort code
-		{Options{AsConsole: true}, "10-1-2_11-3-4", "TEXT: 10-1-2 11-3-4"},
-		{Options{AsConsole: true, Types: date}, "10-1-2_11-3-4", "DATE: 2010-01-02 2011-03-04"}, // no year has one digit
-		{Options{AsConsole: true, Types: date}, "24-12-23", "a question"},
-		{Options{AsConsole: true, Types: date}, "23-1-15_23-2-20", "a question"},
-		{Options{AsConsole: true, Types: date}, "2023-12-24_25-12-23_26-12-23", "a question"},
-		{Options{AsConsole: true, Types: date, Centuries: map[string]string{"": "2000"}}, "01-04-23_31-04-23", "a question"},
-		{Options{AsConsole: true, Types: date}, "12-31-23_01-02-24", "DATE: 2023-12-31 2024-01-02"},
-		{Options{Types: date}, "24-12-23", "TEXT: 24-12-23"},
+		{Options{}, "24-12-23_15-01-24", "a question"},
+		{Options{}, "77-11-18", "a question"}, // it may be a bank's sort code
+		{Options{}, "10-1-2_11-3-4", "a question"},
+		{Options{Types: date}, "10-1-2_11-3-4", "DATE: 2010-01-02 2011-03-04"}, // no year has one digit
+		{Options{Types: date}, "24-12-23", "a question"},
+		{Options{Types: date}, "23-1-15_23-2-20", "a question"},
+		{Options{Types: date}, "2023-12-24_25-12-23_26-12-23", "a question"},
+		{Options{Types: date, Centuries: map[string]string{"": "2000"}}, "01-04-23_31-04-23", "a question"},
+		{Options{Types: date}, "12-31-23_01-02-24", "DATE: 2023-12-31 2024-01-02"},
 		{chosen(DayFirst), "24-12-23 10:30", "TIMESTAMP: 2023-12-24 10:30:00"},
 		{chosen(MonthFirst), "12-24-23", "DATE: 2023-12-24"},
 		{chosen(YearFirst), "24-12-23", "DATE: 2024-12-23"},
@@ -78,7 +74,7 @@ func TestHyphenatedShortDatesNeedTheirOrder(t *testing.T) {
 }
 
 func TestOtherColumnsDecideNoHyphenatedShortDate(t *testing.T) {
-	l, _, err := read(t, "v,w\n24-12-23,2024-01-31", Options{AsConsole: true, Types: map[string]string{"v": "date", "w": "date"}})
+	l, _, err := read(t, "v,w\n24-12-23,2024-01-31", Options{Types: map[string]string{"v": "date", "w": "date"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,31 +92,30 @@ func TestIntegersTakeAZeroFraction(t *testing.T) {
 	}
 }
 
-func TestNotesAboutTextAndHeaders(t *testing.T) {
+func TestNotesAndQuestionsAboutTextAndHeaders(t *testing.T) {
 	text := Options{Types: map[string]string{"v": "text"}}
 	times := func(declared string) Options {
-		return Options{AsConsole: true, AllTypes: true, TextTimes: true, Types: map[string]string{"v": declared}}
+		return Options{TextTimes: true, Types: map[string]string{"v": declared}}
 	}
 	for _, c := range []struct {
 		Options
 		file, want string
 	}{
-		{Options{}, "v\n900\n75.54621848739497", textNote},
-		{Options{}, "v\n900\nnone\n2026-01-01", ""},
-		{Options{}, "v\n31-12-23\n15-01-24", textNote},
-		{text, "v\n$5.00", textColumnNote},
+		{Options{}, "v\n900\n75.54621848739497", ""},
+		{Options{}, "v\n31-12-23\n15-01-24", "century reading"},
+		{text, "v\n$5.00", "text-column"},
 		{text, "v\n10115", ""},
 		{text, "v\n20-11-12\n30-10-05", ""}, // banks' sort codes
 		{text, "v\n09-01-28\n40-47-84", ""},
 		{asJSON, `{"v": "09-01-28"} {"v": "40-47-84"}`, ""},
 		{times("timestamp"), "v\n2026-03-01T09:30:00", isoTimeNote},
 		{times("timestamptz"), "v\n2026-03-01T09:30:00Z", isoTimeNote},
-		{times("date"), "v\n2026-03-01\nConfirmed TBD", ""},
-		{Options{AsConsole: true}, "v\n007", codeNote},
-		{asJSON, `{"v": "Jun 12 1998"}`, textNote},
-		{asJSON, `{"v": "03/04/2026"}`, textNote},
-		{asJSON, `{"v": "2026-03-04", "w": "007", "x": "soon"}`, ""},
-		{Options{}, "01/14/2026,-12.50,a\n01/15/2026,4.10,b", noHeaderNote},
+		{times("date"), "v\n2026-03-01\nConfirmed TBD", "text"},
+		{Options{}, "v\n007", codeNote},
+		{asJSON, `{"v": "Jun 12 1998"}`, ""},
+		{asJSON, `{"v": "03/04/2026"}`, "reading"},
+		{asJSON, `{"v": "2026-03-04", "w": "007", "x": "soon"}`, codeNote},
+		{Options{}, "01/14/2026,-12.50,a\n01/15/2026,4.10,b", "no-header"},
 		{Options{}, "country,2024,2025\nDE,1,2", ""},
 		{Options{}, "size,10,20\n1,1,2", ""},
 	} {
@@ -132,6 +127,9 @@ func TestNotesAboutTextAndHeaders(t *testing.T) {
 		var kinds []string
 		for _, n := range l.Notes {
 			kinds = append(kinds, n.Kind)
+		}
+		for _, q := range l.Questions() {
+			kinds = append(kinds, string(q.Kind))
 		}
 		if got := strings.Join(kinds, " "); got != c.want {
 			t.Errorf("%q: notes %q, want %q", c.file, got, c.want)
@@ -145,21 +143,34 @@ func TestNumberTypedAsText(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c := l.Columns[0]; c.Type != "TEXT" || c.Line != 3 {
-		t.Errorf("a script gets %s because of line %d, want TEXT because of line 3", c.Type, c.Line)
-	}
-
-	if l, _, err = read(t, file, Options{AsConsole: true}); err != nil {
-		t.Fatal(err)
-	}
 	if n, phone := l.Columns[0], l.Columns[1]; n.Type != "INTEGER" || phone.Type != "TEXT" || phone.Doubtful() {
-		t.Errorf("the console gets %+v, want integers, and text without a question", l.Columns)
+		t.Errorf("got %+v, want integers, and text without a question", l.Columns)
 	}
 }
 
-func TestScriptsLeaveRareDatesToTheTable(t *testing.T) {
-	const want = "DATE: 2026-01-14 13 Feb 26"
-	if got := outcome(t, oneColumn("14.01.2026_13 Feb 26"), Options{Types: map[string]string{"v": "date"}}); got != want {
-		t.Errorf("got %s, want %s", got, want)
+func TestValuesThatATableWouldCut(t *testing.T) {
+	for _, c := range []struct {
+		declared, cell string
+		isCut          bool
+	}{
+		{"bigint", "01004", true},
+		{"bigint", "+16135550114", true},
+		{"bigint", "0", false},
+		{"numeric(10,2)", "0.125", false},
+		{"date", "2026-01-31 00:00:00", false},
+		{"date", "2026-01-31 10:00:00", true},
+		{"timestamp", "2026-01-31T10:00:00Z", false},
+		{"timestamp", "2026-01-31T10:00:00+00:00", false},
+		{"timestamp", "2026-01-31T10:00:00+02:00", true},
+		{"timestamptz", "2026-01-31T10:00:00+02:00", false},
+		{"text", "007", false},
+	} {
+		l, _, err := read(t, oneColumn(c.cell), Options{Types: map[string]string{"v": c.declared}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := l.Questions(); got.Has(AskLoss) != c.isCut {
+			t.Errorf("%s into %s: got the questions %v, want one about a loss: %t", c.cell, c.declared, got, c.isCut)
+		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"trivet/internal/base/csvfile"
@@ -71,7 +70,7 @@ func (l *Layout) eachRecord(file io.Reader, f func(record) error) error {
 		if l.isHead && rows == l.Rows {
 			return errEnoughRead
 		}
-		if !l.yields(row.line) {
+		if l.skips(row.line) {
 			return nil
 		}
 
@@ -130,24 +129,31 @@ func (l *Layout) convert(c *Column, row record) (any, error) {
 		return c.typedValue(cell, kind), nil
 	case cell == "" && takesText && (kind == textKind || kind == quotedEmpty && l.emptyTexts):
 		return "", nil
-	case cell == "", c.Reading != Text && strings.TrimSpace(cell) == "", !takesText && c.Missing != "" && (c.target.isMissing(cell) || l.isFailure(cell)):
+	case cell == "", c.Reading != Text && strings.TrimSpace(cell) == "", !takesText && c.Missing != "" && c.target.isMissing(cell):
 		return nil, nil
 	case takesText && c.target != anyTarget && row.units != nil && row.units[c.field] != "":
 		return withUnit(cell, row.units[c.field]), nil
 	case c.binary && strings.HasPrefix(cell, `\x`):
 		return csvfile.ValueOf(cell), nil
-	case !c.Converted:
+	case !c.Converted && !c.makesNumbers():
 		return c.typedValue(cell, kind), nil
 	}
 
 	v, ok := c.Reading.readTyped(cell, kind)
 	switch {
-	case ok && (!v.rare || l.given.AsConsole || c.Reason == Chosen):
+	case ok && c.makesNumbers():
+		return c.typedValue(v.text, numberKind), nil
+	case ok:
 		return c.Reading.inCentury(v, c.century).text, nil
 	case c.target.typed(): // the table judges it
 		return cell, nil
 	}
 	return nil, misfit(c.Name, c.Reading, cell, row.line)
+}
+
+// makesNumbers reports whether the user has chosen numbers for a column of SQLite that would not convert their text.
+func (c *Column) makesNumbers() bool {
+	return c.target == anyTarget && c.Reason == Chosen && (c.Reading == DecimalPoint || c.Reading == DecimalComma)
 }
 
 // typedValue returns a cell in the type that the file gives it, if its column would not convert the text.
@@ -186,34 +192,4 @@ func (l *Layout) Preview(i int, r Reading) (values []*string) {
 		}
 	}
 	return values
-}
-
-// Undecided returns an error if the table would give a column one of two readings that the user has not chosen, or
-// if a century is open.
-func (l *Layout) Undecided() error {
-	var errs []error
-	for _, c := range l.Columns {
-		if c.Choices[0] != "" {
-			errs = append(errs, c.errOpenChoice())
-		}
-		if c.NeedsCentury {
-			errs = append(errs, fmt.Errorf("column %s: a date with a two-digit year would lie years ahead; choose --century %q or %q",
-				c.Name, c.Name+"="+past, c.Name+"=2000"))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-func (c Column) errOpenChoice() error {
-	var flags []string
-	for _, r := range c.Answers() {
-		flags = append(flags, strconv.Quote(c.Name+"="+string(r)))
-	}
-
-	count := "two"
-	if len(flags) > 2 {
-		count = "three"
-	}
-	return fmt.Errorf("column %s: %q in line %d can be read in %s ways; choose --column %s",
-		c.Name, c.Text, c.Line, count, strings.Join(flags, " or "))
 }

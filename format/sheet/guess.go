@@ -94,27 +94,26 @@ func (h *hypothesis) sqlType() string {
 
 // guess infers a column's reading by eliminating hypotheses cell by cell.
 type guess struct {
-	name     string
-	options  Options
-	target   target
-	fixed    Reason // why the reading was fixed in advance; empty if it is inferred
-	left     []*hypothesis
-	first    Cell
-	decisive Cell               // the last cell that eliminated a reading
-	twofold  Cell               // the first cell on which two readings differ
-	stray    Cell               // the first cell that has no reading in the type of the table's column
-	missing  string             // the first cell that stands for NULL unless the column is text
-	kinds    [bytesKind + 1]int // counts the other cells
-	zoneless Note               // about the times without an offset
-	withT    Note               // about the times of ISO 8601 that have a T
-	inString Note               // about the objects and arrays that JSON has in strings
-	century  string             // see [Options].Centuries
-	isPhone  bool               // the name says so
+	name             string
+	options          Options
+	target           target
+	declared         string // the type of the table's column, in lower case
+	fixed            Reason // why the reading was fixed in advance; empty if it is inferred
+	left             []*hypothesis
+	first            Cell
+	decisive         Cell               // the last cell that eliminated a reading
+	twofold          Cell               // the first cell on which two readings differ
+	stray            Cell               // the first cell that has no reading in the type of the table's column
+	missing          string             // the first cell that stands for NULL unless the column is text
+	kinds            [bytesKind + 1]int // counts the other cells
+	zoneless         Note               // about the times without an offset
+	withT            Note               // about the times of ISO 8601 that have a T
+	inString         Cell               // the first of which [guess.hidesJSON] holds
+	lost             Cell               // the first of which [guess.loses] holds
+	century          string             // see [Options].Centuries
+	isPhone, isMoney bool               // the name says so
 
-	firstKind kind
-	firstText Cell   // the first cell that the file gives as text
-	inConsole *guess // see [guess.compareWithConsole]; may be nil
-	risks     riskFinder
+	hasShortHour bool // as in 9:30, which sorts after 10:00
 
 	sampled, numbers        int // the first cells, and how many of them are numbers
 	digitCells, otherValues int // cells of digits alone, and others that pass [mayBeValue]
@@ -129,16 +128,23 @@ var (
 			`preis|betrag|kosten|summe|prix|montant|precio|importe|weight|gewicht|\p{Sc}`)
 	versionName = lazyregexp.New(
 		`(?i)version|release|\b(ver|rev)\b|chapter|kapitel|section|clause`)
+	// moneyName matches the names that leave no doubt about a column of amounts, even if it is empty.
+	moneyName = lazyregexp.New(`(?i)(^|[ _])(price|amount|cost|balance|fee|debit|credit|withdrawal|deposit|` +
+		`(paid|money) (in|out)|soll|haben|betrag|saldo|gebühr|preis|prix|débit|crédit|montant|solde|debe|haber|importe|precio)s?` +
+		`( ?[(\[].*[)\]])?$`)
+	phoneName   = lazyregexp.New(`(?i)(phone|telefon|téléphone|teléfono|\b(tel|fax|mobile?|handy))\.?([ _]?(number|nummer|no|nr|\d)\.?)?$`)
+	phoneNumber = lazyregexp.New(`^\s*\+\d{10,}\s*$`)
 )
 
 func newGuess(name string, o Options) *guess {
 	g := &guess{name: name, options: o, target: o.targetOf(name), serials: serialRangeOf(name, o.Types[strings.ToLower(name)])}
 	g.century = o.centuryOf(name)
 	g.isPhone = phoneName.MatchString(name)
-	g.risks = newRiskFinder(name, o)
+	g.isMoney = moneyName.MatchString(name)
+	g.declared = strings.ToLower(o.Types[strings.ToLower(name)])
 
 	readings := g.target.readings()
-	typedFile := o.isExact() || o.Sheet != ""
+	typedFile := o.Lossless || o.JSON || o.Sheet != ""
 	switch chosen, ok := o.Columns[name]; {
 	case ok:
 		g.fixed, readings = Chosen, []Reading{chosen}
@@ -161,7 +167,7 @@ func (g *guess) isNull(cell string) bool {
 }
 
 func (g *guess) isMissing(cell string) bool {
-	return g.options.AllTypes && !g.options.isExact() && (g.target.isMissing(cell) || g.options.isFailure(cell))
+	return !g.options.isExact() && g.target.isMissing(cell)
 }
 
 // counts reports whether a cell is a value of its column.
@@ -177,8 +183,11 @@ func (g *guess) cells() (n int) {
 	return n
 }
 
-// check returns an error if a cell does not fit the reading chosen for its column.
+// check returns an error if a cell does not fit the reading chosen for its column, or is odd and to be skipped.
 func (g *guess) check(cell string, kind kind, line int) error {
+	if usual, skipsOdd := g.options.usual[g.name]; skipsOdd && !g.isNull(cell) && !g.leavesToTable(cell) && !usual.admits(cell, kind) {
+		return fmt.Errorf("line %d, column %s: %.40q is not written like the other values", line, g.name, cell)
+	}
 	if g.fixed != Chosen || g.isNull(cell) {
 		return nil
 	}
@@ -197,18 +206,19 @@ func (g *guess) add(cell string, kind kind, line int) {
 		return
 	}
 
-	g.risks.add(cell, line)
+	if g.lost.Line == 0 && g.loses(cell, kind) {
+		g.lost = cellAt(line, cell)
+	}
+	if g.inString.Line == 0 && g.hidesJSON(cell, kind) {
+		g.inString = cellAt(line, cell)
+	}
+
+	g.hasShortHour = g.hasShortHour || len(cell) > 1 && cell[1] == ':'
 	g.kinds[kind]++
 	if allDigits(cell) {
 		g.digitCells++
 	} else if mayBeValue(cell) {
 		g.otherValues++
-	}
-	if g.first.Line == 0 {
-		g.firstKind = kind
-	}
-	if kind == textKind && g.firstText.Line == 0 {
-		g.firstText = cellAt(line, cell)
 	}
 
 	g.noSerials = g.noSerials || g.options.isExact() || !g.serials.contains(cell)
@@ -226,8 +236,6 @@ func (g *guess) add(cell string, kind kind, line int) {
 		g.noteZone(cell, line)
 		g.noteT(cell, line)
 	}
-	g.compareWithConsole(cell, kind, line)
-	g.noteJSONString(cell, kind, line)
 }
 
 // eliminate drops the hypotheses that a cell contradicts.
@@ -237,8 +245,8 @@ func (g *guess) eliminate(cell string, kind kind, line int) {
 	}
 
 	fits := func(r Reading) bool {
-		v, ok := r.readTyped(cell, kind)
-		return ok && r != Text && (!v.rare || g.options.AsConsole || g.fixed == Chosen)
+		_, ok := r.readTyped(cell, kind)
+		return ok && r != Text
 	}
 
 	switch {
@@ -280,20 +288,14 @@ func (g *guess) eliminate(cell string, kind kind, line int) {
 // mayGuess reports whether a cell may become v without the user's choice.
 func (g *guess) mayGuess(h *hypothesis, v value, cell string, kind kind) bool {
 	switch {
-	case (h.Reading == timeOfDay || h.Reading == duration) && !g.options.AsShown, v.rare && !g.options.AsConsole:
-		return false
 	case g.target.typed():
-		return g.target == numberTarget || !v.extended || g.options.AllTypes
-	case v.dash && !g.options.AsShown:
-		return false
+		return true
 	case g.options.isExact() && kind == textKind:
 		return h.isDate() && v.text == cell
-	case v.long && !g.options.AsConsole:
-		return false
-	case g.options.AsConsole && kind != numberKind && (g.isPhone || strings.HasPrefix(cell, "+") && phoneNumber.MatchString(cell)):
+	case kind != numberKind && (g.isPhone || strings.HasPrefix(cell, "+") && phoneNumber.MatchString(cell)):
 		return h.isDate()
 	}
-	return !v.code && (!v.extended || g.options.AllTypes && g.target == newColumn)
+	return !v.code && (!v.extended || g.target == newColumn)
 }
 
 // doubt is like [hypothesis.doubt], but knows the types of the table and of the file's cells.
@@ -301,12 +303,8 @@ func (g *guess) doubt(h *hypothesis) Cell {
 	switch isNumber := h.Reading == DecimalPoint || h.Reading == DecimalComma; {
 	case g.fixed != "", g.target.typed() && h.unsure.Line == 0, g.trustsShortYears(h):
 		return Cell{}
-	case isNumber && g.options.AsConsole && g.kinds[numberKind] > g.kinds[textKind]: // some were typed as text
+	case isNumber && g.kinds[numberKind] > 0: // so these are no versions
 		return h.unsure
-	case (isNumber || h.Reading == boolean) && g.kinds[textKind] > 0:
-		return g.firstText
-	case isNumber && g.kinds[numberKind] > 0:
-		return Cell{}
 	}
 	return h.doubt()
 }
@@ -338,9 +336,9 @@ func (g *guess) column(inFile map[Reading]bool, separator string) Column {
 			h = g.left[1]
 		}
 	case twofold:
-		// Read 1.234 as SQL does, unless semicolon separators suggest decimal commas.
+		// Read 1.234 as SQL does, but only between commas, which speak against decimal commas.
 		reason, cell = Ambiguous, g.twofold
-		if h.changed.Line != 0 || separator == ";" {
+		if h.changed.Line != 0 || separator != "," {
 			h = text
 		}
 	case h == text && (cell != g.first || 2*g.numbers > g.sampled && !isNumber(cell.Text)):
@@ -355,7 +353,7 @@ func (g *guess) column(inFile map[Reading]bool, separator string) Column {
 	if !g.noSerials && (reason == ByCell || reason == Mixed && g.first.Line == 0) {
 		reason, cell = maybeSerial, cmp.Or(g.first, g.stray)
 	}
-	if reason == maybeSerial && g.target == timeTarget && g.options.AsConsole {
+	if reason == maybeSerial && g.target == timeTarget {
 		h = &hypothesis{Reading: serialDate, changed: cell}
 	}
 	return g.describe(h, reason, cell)
@@ -363,13 +361,13 @@ func (g *guess) column(inFile map[Reading]bool, separator string) Column {
 
 // isForAmounts reports whether a new column should take fractions later, although this file has none.
 func (g *guess) isForAmounts(c Column) bool {
-	if !g.options.AsConsole || g.target != newColumn || g.options.isExact() {
+	if g.target != newColumn || g.options.isExact() {
 		return false
 	}
 	if c.Type == "INTEGER" {
-		return c.Unit != "" || moneyName.MatchString(g.name)
+		return c.Unit != "" || g.isMoney
 	}
-	return c.Reason == Empty && g.missing == "" && moneyName.MatchString(g.name)
+	return c.Reason == Empty && g.missing == "" && g.isMoney
 }
 
 // describe returns the column for a decision.
@@ -377,11 +375,12 @@ func (g *guess) describe(h *hypothesis, reason Reason, cell Cell) Column {
 	c := Column{Name: g.name, Reading: h.Reading, Type: h.sqlType(), Unit: h.unit, Converted: h.changed.Line != 0,
 		Reason: reason, Cell: cell, target: g.target}
 	c.declared = g.options.Types[strings.ToLower(g.name)]
-	c.binary = g.options.AllTypes && strings.EqualFold(c.declared, "blob")
+	c.binary = strings.EqualFold(c.declared, "blob")
 	c.whole = wholeType.MatchString(c.declared) && reason != Ambiguous // 1.000 may be a thousand
 	c.century = g.century
 	c.NeedsCentury = g.needsCentury(h)
 	c.Widen = g.options.Widen[g.name]
+	c.lost, c.inString = g.lost, g.inString
 
 	if h.Reading != Text || g.target.typed() {
 		c.Missing = g.missing
@@ -398,16 +397,61 @@ func (g *guess) describe(h *hypothesis, reason Reason, cell Cell) Column {
 	if g.kinds[bytesKind] > 0 {
 		c.Type = "BLOB"
 	}
-	if reason == Ambiguous && g.target.typed() && (h.Reading == Text || g.options.AllTypes) {
+	if reason == Ambiguous && g.target.typed() && (h.Reading == Text || wholeType.MatchString(c.declared)) {
 		g.ask(&c)
 	}
+	c.open = g.openReadings(c)
 	return c
+}
+
+// likeAddress matches an IPv4 address.
+var likeAddress = lazyregexp.New(`^\d+\.\d+\.\d+\.\d+$`)
+
+// openReadings returns the readings between which the user must choose for a new column, or nil. Ambiguous cells need
+// no choice if they work as text, as telephone numbers, versions and 09:30 do.
+func (g *guess) openReadings(c Column) (all []Reading) {
+	first := g.left[0]
+	switch {
+	case g.target != newColumn:
+		return nil
+	case c.Reason == maybeSerial && surelyDates.MatchString(c.Name):
+		return []Reading{serialDate, DecimalPoint}
+	case c.Reason != Ambiguous, c.Reading != Text, first.version:
+		return nil
+	case first.Reading == timeOfDay || first.Reading == duration:
+		if !g.hasShortHour && first.Reading == timeOfDay {
+			return nil
+		}
+	case first.isDate() && g.twofold.Line == 0 && !paddedDate.MatchString(c.Text),
+		namesCodes(c.Name) && !amountName.MatchString(c.Name) && (!first.isDate() || first.hasOpenYear()),
+		!amountName.MatchString(c.Name) && (dialled.MatchString(c.Text) || likeAddress.MatchString(c.Text)):
+		return nil
+	}
+
+	for _, h := range g.left {
+		isSame := g.twofold.Line == 0 && len(all) > 0 && h.Reading == DecimalComma
+		if !isSame {
+			all = append(all, h.Reading)
+		}
+	}
+	if first.Reading == timeOfDay || first.Reading == duration {
+		all = slices.Insert(all, len(all)-1, hours)
+	}
+	return all
+}
+
+// codeNotes returns the note about a column whose numbers stay text, if it is one.
+func (g *guess) codeNotes(c Column) []Note {
+	if c.Reading != Text || g.options.isExact() || g.target != newColumn || c.Reason != ByCell || g.numbers != g.sampled {
+		return nil
+	}
+	return []Note{{Kind: codeNote, Column: c.Name, Line: c.Line, Count: 1, Shown: c.Text}}
 }
 
 // ask sets the choices of an ambiguous column, if the table would take one of them.
 func (g *guess) ask(c *Column) {
 	switch orders := ordersOf(c.Text); {
-	case g.options.AsConsole && len(orders) > 1:
+	case len(orders) > 1:
 		c.Choices = [2]Reading(orders)
 	case g.twofold.Line != 0:
 		c.Choices = [2]Reading(g.target.readings())

@@ -63,3 +63,24 @@ func (r sheetRow) covering(field int) xlsx.Cell {
 	}
 	return r.cells[m.Left-1]
 }
+
+// looksLikeData reports whether a header has the dates and numbers of the rows below it.
+func looksLikeData(header []string, guesses []*guess) bool {
+	values := 0
+	for i, g := range guesses {
+		name := header[i]
+		isLikeCells := slices.ContainsFunc(g.left, func(h *hypothesis) bool {
+			_, ok := h.read(name)
+			return ok && h.Reading != Text
+		})
+
+		switch {
+		case name == "", g.left[0].Reading == Text, year.MatchString(name), g.target.isMissing(name):
+		case isLikeCells && isValue(name):
+			values++
+		case !isLikeCells && g.first.Line != 0:
+			return false
+		}
+	}
+	return values > 0
+}

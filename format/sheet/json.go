@@ -37,6 +37,7 @@ type jsonFile struct {
 	types    []string       // of an exported result
 	isResult bool           // its records are arrays
 	inArray  bool
+	hasMore  bool   // than lists; see [findLists]
 	list     string // see [Dialect].List
 	charset  string
 }
@@ -55,7 +56,7 @@ func newJSONReader(file io.Reader, d Dialect, keys []string) (*Reader, error) {
 		return nil, err
 	}
 
-	r := &Reader{Dialect: Dialect{Charset: f.charset, JSON: true, List: d.List}, next: f.next}
+	r := &Reader{Dialect: Dialect{Charset: f.charset, JSON: true, List: d.List, isTyped: f.types != nil}, next: f.next}
 	r.unread(record{fields: f.keys})
 	return r, nil
 }
@@ -301,19 +302,14 @@ func isJSONType(declared string) bool {
 	return strings.EqualFold(declared, "json") || strings.EqualFold(declared, "jsonb")
 }
 
-// noteJSONString counts a string that has the text of an object or an array, if a JSON column would keep it a string.
-func (g *guess) noteJSONString(cell string, k kind, line int) {
-	if o := g.options; k != textKind || g.target != otherTarget || !o.JSON || o.TextJSON || !isJSONType(o.Types[strings.ToLower(g.name)]) {
-		return
-	}
-	if v := jsontext.Value(cell); v.Kind() != '{' && v.Kind() != '[' || !v.IsValid() {
-		return
+// hidesJSON reports whether a string has the text of an object or an array, which a JSON column would keep a string.
+func (g *guess) hidesJSON(cell string, k kind) bool {
+	if k != textKind || !g.options.JSON || g.options.TextJSON || !isJSONType(g.declared) {
+		return false
 	}
 
-	if g.inString.Count == 0 {
-		g.inString = Note{Kind: jsonStringNote, Column: g.name, Line: line, Shown: cellAt(line, cell).Text}
-	}
-	g.inString.Count++
+	v := jsontext.Value(cell)
+	return (v.Kind() == '{' || v.Kind() == '[') && v.IsValid()
 }
 
 // fromBase64 returns a string that stands for bytes as a cell of that kind, and any other cell unchanged.
@@ -325,9 +321,10 @@ func fromBase64(cell string, k kind) (string, kind) {
 	return csvfile.Hex(data), bytesKind
 }
 
-// parses reports whether a cell of JSON is read like one of CSV, because the user or the table has given it a type.
+// parses reports whether a cell of JSON is read like one of CSV: a string of a column that is no text, or any value
+// for which the user has chosen a reading.
 func (c *Column) parses(k kind) bool {
-	return k == textKind && c.target.typed() || k != unknownKind && c.Reason == Chosen && c.Reading != Text
+	return k == textKind && (c.target.typed() || c.Reading != Text) || k != unknownKind && c.Reason == Chosen && c.Reading != Text
 }
 
 // jsonValue returns a cell of JSON as its column takes it.

@@ -15,6 +15,9 @@ type jsonList struct {
 	Rows int    `json:"rows"`
 }
 
+// WholeObject, in place of the key of a list, asks for an object of JSON as one row.
+const WholeObject = "."
+
 // Limits of the search for lists.
 const (
 	maxLists     = 20
@@ -25,13 +28,19 @@ const (
 var errNoList = errors.New("there is no list under the key")
 
 // inspectJSON is [Inspect] for JSON. It looks for lists first, since reading a long one as a cell takes much memory.
-func inspectJSON(file io.Reader, o Options) (*Layout, error) {
-	lists := findLists(file, o.Charset)
+func inspectJSON(file io.ReadSeeker, o Options) (*Layout, error) {
+	lists, hasMore := findLists(file, o.Charset)
 	if err := rewind(file); err != nil {
 		return nil, err
 	}
-	if o.FindList {
-		o.List = o.proposedList(lists)
+
+	isOpen := false
+	switch {
+	case o.List == WholeObject:
+		o.List = ""
+	case o.List == "" && len(lists) > 0 && !o.hasColumnFor(lists[0]):
+		o.List = lists[0].Key
+		isOpen = hasMore || len(lists) > 1
 	}
 
 	l, err := inspect(file, o)
@@ -42,43 +51,33 @@ func inspectJSON(file io.Reader, o Options) (*Layout, error) {
 		return nil, err
 	}
 
-	l.Lists = lists
+	l.Lists, l.isListOpen = lists, isOpen
 	return l, nil
 }
 
-func (o Options) proposedList(lists []jsonList) string {
-	if slices.ContainsFunc(lists, func(l jsonList) bool { return l.Key == o.List }) {
-		return o.List
-	}
-	if len(lists) == 0 {
-		return ""
-	}
-
-	outermost, _, _ := strings.Cut(lists[0].Key, ".")
-	if o.targetOf(outermost) != newColumn {
-		return ""
-	}
-	return lists[0].Key
+// hasColumnFor reports whether the table takes a list in one cell, so that its object is a row.
+func (o Options) hasColumnFor(list jsonList) bool {
+	outermost, _, _ := strings.Cut(list.Key, ".")
+	return o.targetOf(outermost) != newColumn
 }
 
-// findLists returns the lists of a file that is one valid object, the longest first. The reading of the records
-// reports what is wrong with other files.
-func findLists(file io.Reader, charset string) []jsonList {
+// findLists returns the lists of a file that is one valid object, the longest first, and whether it has other values
+// too. The reading of the records reports what is wrong with other files.
+func findLists(file io.Reader, charset string) (all []jsonList, hasMore bool) {
 	f, err := openJSON(file, Dialect{Charset: charset}, nil)
 	if err != nil || f.isResult || f.inArray || f.in.PeekKind() != '{' {
-		return nil
+		return nil, false
 	}
 
-	var all []jsonList
 	if f.collectLists("", &all) != nil {
-		return nil
+		return nil, false
 	}
 	if _, err := f.in.ReadToken(); err != io.EOF {
-		return nil
+		return nil, false
 	}
 
 	slices.SortStableFunc(all, func(a, b jsonList) int { return cmp.Compare(b.Rows, a.Rows) })
-	return all
+	return all, f.hasMore
 }
 
 // collectLists reads an object, and adds its lists to all.
@@ -93,11 +92,12 @@ func (f *jsonFile) collectLists(prefix string, all *[]jsonList) error {
 			return err
 		}
 
-		key, rows := prefix+token.String(), 0
+		key, rows, isNested := prefix+token.String(), 0, false
 		switch kind := f.in.PeekKind(); {
 		case key == "", len(key) > longestPath, len(*all) == maxLists:
 			err = f.in.SkipValue()
 		case kind == '{' && f.in.StackDepth() < maxListDepth:
+			isNested = true
 			err = f.collectLists(key+".", all)
 		case kind == '[':
 			rows, err = f.countObjects()
@@ -111,6 +111,7 @@ func (f *jsonFile) collectLists(prefix string, all *[]jsonList) error {
 		if rows > 0 {
 			*all = append(*all, jsonList{key, rows})
 		}
+		f.hasMore = f.hasMore || rows == 0 && !isNested
 	}
 }
 

@@ -23,7 +23,8 @@ var listSamples = []struct{ file, key, want string }{
 	{`{"a": [{"id": 1}], "more": `, "a", "not valid JSON"},
 	{`{"a": [{"id": 1}], "a": [{"id": 2}]}`, "a", "duplicate"},
 	{`{"a": []}`, "a", "names no column"},
-	{`{"a": [{"id": 1}]}`, "", `JSON: [{"id":1}]`},
+	{`{"a": [{"id": 1}]}`, "", "INTEGER: 1"},
+	{`{"a": [{"id": 1}]}`, WholeObject, `JSON: [{"id":1}]`},
 }
 
 func TestListUnderAKey(t *testing.T) {
@@ -39,14 +40,12 @@ func TestListsAreFoundAndProposed(t *testing.T) {
 	for _, c := range []struct{ file, given, column, want string }{
 		{two, "", "", `"data.orders" of [{data.orders 2} {links 1}]`},
 		{two, "links", "", `"links" of [{data.orders 2} {links 1}]`},
-		{two, "of another file", "", `"data.orders" of [{data.orders 2} {links 1}]`},
 		{two, "", "data", `"" of [{data.orders 2} {links 1}]`},
 		{`{"id": 1, "items": [{"n": 1}]} {"id": 2, "items": []}`, "", "", `"" of []`},
 		{`[{"id": 1, "items": [{"n": 1}]}]`, "", "", `"" of []`},
 		{`{"results":[{"columns":["a"],"rows":[[1]]}]}`, "", "", `"" of []`},
 	} {
 		o := withList(c.given)
-		o.FindList = true
 		o.Types = map[string]string{c.column: "json"}
 
 		l, _, err := read(t, c.file, o)
@@ -65,9 +64,10 @@ func FuzzList(f *testing.F) {
 	}
 
 	f.Fuzz(func(t *testing.T, file string) {
-		for _, list := range findLists(strings.NewReader(file), "") {
+		lists, _ := findLists(strings.NewReader(file), "")
+		for _, list := range lists {
 			l, err := Inspect(strings.NewReader(file), withList(list.Key))
-			if err == nil && l.Rows != list.Rows && !strings.Contains(list.Key, ".") { // a.b may be two lists
+			if err == nil && l.Rows+len(l.Skipped) != list.Rows && !strings.Contains(list.Key, ".") { // a.b may be two lists
 				t.Errorf("%d rows under %q, want the %d that were found", l.Rows, list.Key, list.Rows)
 			}
 		}

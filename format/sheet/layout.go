@@ -22,26 +22,22 @@ type Options struct {
 	Types map[string]string
 	// KeepAllRows treats totals, unit rows and additional headers as data.
 	KeepAllRows bool
-	// SkipInvalid leaves out the rows that cannot be read. Otherwise they fail the whole file.
+	// SkipInvalid leaves out the rows that cannot be read. So it does with the few cells that would keep
+	// a column of numbers or dates as text.
 	SkipInvalid bool
 	// SkipTotals leaves out the rows that would be [Layout].Suspects.
 	SkipTotals bool
-	// AllTypes also guesses booleans, ISO 8601 times, more written dates and long fractions, and reads NA
-	// and the like as NULL beside them. It always holds for workbooks and lossless CSV.
-	AllTypes bool
 	// Nulls lists texts that stand for NULL in every column.
 	Nulls []string
-	// AsStored names the columns of a workbook that keep their stored values despite AsShown.
-	AsStored []string
+	// AsStored names the columns of a workbook that keep their stored values, and RawValues says so of all.
+	AsStored  []string
+	RawValues bool
 	// ShortNames says that the database cuts names to 63 bytes, within which they must differ.
 	ShortNames bool
 	// TextJSON says that the database has JSON as text, and exports it in strings.
 	TextJSON bool
 	// TextTimes says that the database compares times as text.
 	TextTimes bool
-	// AsConsole reads a file as the console does. It implies AsShown, takes long fractions and dates with two-digit
-	// years, and gives columns of amounts a type with fractions.
-	AsConsole bool
 	// PadRows takes the missing last fields of a row as empty.
 	PadRows bool
 	// Omit names the columns that are left out.
@@ -53,14 +49,14 @@ type Options struct {
 	Centuries map[string]string
 	// Zone is the time zone of times without an offset, or empty for UTC.
 	Zone string
-	// FindList reads the longest of [Layout].Lists, unless List names another. If the table has a column for
-	// that list, the object stays one row.
-	FindList bool
 	// TableColumns names the target table's columns in order. A file without a header takes these names if it has
 	// as many columns.
 	TableColumns []string
 
-	keys []string // of JSON, once they are known
+	// These are known once the file has been read.
+	keys     []string                 // of JSON
+	topTotal int                      // the line of a first row that is left out as the total of the others
+	usual    map[string]usualSpelling // by column: rows with other cells are invalid
 }
 
 // Layout describes how a file is read.
@@ -71,16 +67,14 @@ type Layout struct {
 	Columns   []Column `json:"columns"`    // without those that have neither name nor cells
 	// Skipped lists the rows below the header that are not counted in Rows, in line order.
 	Skipped []SkippedRow `json:"skipped_rows"`
-	// Suspects lists the rows that are kept, though they may be totals, up to [MaxSkipped].
+	// Suspects lists the rows that may be totals, up to [MaxSkipped].
 	Suspects []Cell `json:"suspect_rows,omitempty"`
 	// Suspect is the last row of the file, if it is such a row.
 	Suspect Cell `json:"suspect_row,omitzero"`
-	// SuspectHeader is a first row that is kept, though it may be another header.
+	// SuspectHeader is a first row that may be another header.
 	SuspectHeader Cell `json:"suspect_header,omitzero"`
 	// Notes lists where a workbook shows something else than it stores, and where a century or zone is missing.
 	Notes []Note `json:"notes,omitempty"`
-	// AsText lists the columns whose sums and sorting would be wrong. It is empty if the file cannot seek.
-	AsText []AsText `json:"stored_as_text,omitempty"`
 	// Lists has the lists of objects in a JSON file that is one object, the longest first.
 	Lists []jsonList `json:"lists,omitempty"`
 	// ShortRows counts the rows that lack their last fields.
@@ -92,10 +86,10 @@ type Layout struct {
 	given      Options
 	emptyTexts bool // the file tells them from NULL by quotes, as PostgreSQL does
 	sample     []record
-	isHead     bool  // see [Layout.Head]
-	risky      []int // lines; see [Layout.Risky]
-	only       []int // the lines that it yields, in order; nil for all
-	renamed    bool  // a column name was missing, duplicated or numeric
+	isHead     bool // see [Layout.Head]
+	isListOpen bool // List is only the longest of Lists
+	dataHeader Cell // the header, if it looks like data
+	renamed    bool // a column name was missing, duplicated or numeric
 }
 
 // Column describes how a column is read, and why.
@@ -119,7 +113,10 @@ type Column struct {
 
 	declared  string // the type of the table's column
 	century   string
-	code      Cell // see [Layout.LostCodes]
+	lost      Cell      // see [guess.loses]
+	inString  Cell      // see [guess.hidesJSON]
+	open      []Reading // see [guess.openReadings]
+	asText    asText
 	whole     bool // the table's column takes only integers
 	field     int
 	target    target
@@ -166,34 +163,71 @@ func (l *Layout) Appends() bool { return len(l.given.Types) > 0 }
 // Guessed reports whether the layout involved a guess that the user should review.
 func (l *Layout) Guessed() bool {
 	return l.HeaderLine > max(l.given.HeaderLine, 1) || l.EmptyRows > 0 ||
-		len(l.Skipped) > 0 || len(l.Suspects) > 0 || l.Suspect.Line+l.SuspectHeader.Line != 0 || l.renamed ||
+		len(l.Skipped) > 0 || l.List != "" || l.renamed ||
 		slices.ContainsFunc(l.Notes, Note.needsReview) ||
 		slices.ContainsFunc(l.Columns, func(c Column) bool {
 			return c.Doubtful() || c.Missing != "" || c.Converted && c.Reason != Chosen
 		})
 }
 
-// Inspect reads a file to its end, in bounded memory.
-func Inspect(file io.Reader, o Options) (*Layout, error) {
+// Inspect reads a file to its end, in bounded memory. It fails if the file cannot be read; see also [Layout.Err].
+func Inspect(file io.ReadSeeker, o Options) (*Layout, error) {
 	if o.JSON {
 		return inspectJSON(file, o)
 	}
 	return inspect(file, o)
 }
 
-func inspect(file io.Reader, o Options) (*Layout, error) {
-	o.AsShown = o.AsShown || o.AsConsole
+// errAgain ends a reading of the file that has changed the options.
+var errAgain = errors.New("the file must be read again")
+
+// inspect reads a file until the rows that are left out are known, since they must not decide a column's type.
+func inspect(file io.ReadSeeker, o Options) (*Layout, error) {
+	givenLine := o.HeaderLine
+	for {
+		l, err := inspectOnce(file, &o)
+		if err == nil && !o.addUsual(l) {
+			l.renamed = l.renamed || o.HeaderLine != givenLine
+			return l, nil
+		}
+		if err != nil && err != errAgain {
+			return nil, err
+		}
+
+		if err := rewind(file); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// addUsual makes the odd cells of a layout invalid, if such rows are skipped. It reports whether that is news.
+func (o *Options) addUsual(l *Layout) bool {
+	if !o.SkipInvalid || o.usual != nil || l.Questions().Has(AskList, AskNoHeader, AskHeader, AskTotal) {
+		return false
+	}
+
+	o.usual = map[string]usualSpelling{}
+	for _, c := range l.Columns {
+		if c.asText.Odd > 0 && (c.target == newColumn || c.target.typed()) {
+			o.usual[c.Name] = c.asText.usual
+		}
+	}
+	return len(o.usual) > 0
+}
+
+// inspectOnce returns errAgain if it has found the real header, or a total above the rows, and set that in next.
+func inspectOnce(file io.ReadSeeker, next *Options) (*Layout, error) {
+	o := *next
 	r, header, err := open(file, o)
 	if err != nil {
 		return nil, err
 	}
 	if o.JSON {
-		o.keys = header
+		o.keys, next.keys = header, header
 	}
 
 	given := o
 	o.Dialect = r.Dialect
-	o.AllTypes = o.AllTypes || o.AsShown || o.isExact() || o.Sheet != ""
 
 	names := o.namesOf(header)
 	if err := o.check(names); err != nil {
@@ -205,7 +239,7 @@ func inspect(file io.Reader, o Options) (*Layout, error) {
 	for i, name := range names {
 		guesses[i] = newGuess(name, o)
 	}
-	s := &sieve{layout: l, header: header, skipsTotals: o.SkipTotals, keep: func(row record) error {
+	s := &sieve{layout: l, header: header, next: next, keep: func(row record) error {
 		return l.addRow(guesses, row)
 	}}
 	add := s.add
@@ -217,20 +251,18 @@ func inspect(file io.Reader, o Options) (*Layout, error) {
 	if err == nil {
 		err = s.finish()
 	}
-	if err == nil && !o.SkipInvalid {
-		err = l.errInvalid()
-	}
 	if err != nil {
 		return nil, err
 	}
 	l.Dialect, l.EmptyRows = r.Dialect, r.EmptyRows
-	l.emptyTexts = o.AllTypes && !r.overquoted && len(header) > 1
+	l.AsShown = !given.RawValues && !o.Lossless && !o.JSON
+	l.emptyTexts = !r.overquoted && len(header) > 1
 	l.decide(header, guesses)
 	if len(l.Columns) == 0 {
 		return nil, errors.New("the file has no header row, or all its columns are left out")
 	}
-	if !o.NoHeader && !o.isExact() {
-		l.Notes = append(headerNotes(header, l.HeaderLine, guesses), l.Notes...)
+	if !o.NoHeader && !o.Lossless && !o.JSON && given.HeaderLine == 0 && looksLikeData(header, guesses) {
+		l.dataHeader = startOf(header, l.HeaderLine)
 	}
 	if r.sheet != nil {
 		l.Notes = append(r.sheet.notesOf(l.Columns), l.Notes...)
@@ -265,6 +297,7 @@ func (l *Layout) skipInvalid(line int, problem error) error {
 }
 
 func open(file io.Reader, o Options) (r *Reader, header []string, err error) {
+	o.AsShown = true
 	switch {
 	case o.JSON:
 		r, err = newJSONReader(file, o.Dialect, o.keys)
@@ -287,14 +320,14 @@ func open(file io.Reader, o Options) (r *Reader, header []string, err error) {
 		return nil, nil, fmt.Errorf("the file has more than %d columns", MaxColumns)
 	}
 	for _, name := range record {
-		if !r.isExact() {
+		if !r.Lossless && !r.JSON {
 			name = strings.TrimSpace(name)
 		}
 		header = append(header, name)
 	}
 
 	for i, name := range o.namesOf(header) {
-		if r.sheet != nil && slices.Contains(o.AsStored, name) {
+		if r.sheet != nil && (o.RawValues || slices.Contains(o.AsStored, name)) {
 			r.sheet.shown[i] = false
 		}
 	}
@@ -408,16 +441,11 @@ func (l *Layout) decide(header []string, guesses []*guess) {
 		if (header[i] != "" || g.sampled > 0 || g.missing != "") && !slices.Contains(l.given.Omit, g.name) {
 			c := g.column(inFile, l.Separator)
 			c.field = i
-			c.code = g.risks.code
-			c.wallClock = g.target == timeTarget && !instantType.MatchString(g.options.Types[strings.ToLower(g.name)])
+			c.wallClock = g.target == timeTarget && !instantType.MatchString(g.declared)
 			l.Columns = append(l.Columns, c)
 			l.renamed = l.renamed || c.Name != header[i] || isNumber(c.Name)
 			l.Notes = append(l.Notes, g.timeNotes(c)...)
-			l.Notes = append(l.Notes, g.textNotes(c)...)
-			if g.inString.Count > 0 {
-				l.Notes = append(l.Notes, g.inString)
-			}
-			l.risky = append(l.risky, slices.Concat(g.risks.lines[:]...)...)
+			l.Notes = append(l.Notes, g.codeNotes(c)...)
 		}
 	}
 }

@@ -10,9 +10,9 @@ import (
 // The kind century, which CSV has too, cites the latest date with a two-digit year, and that year as Stored.
 // The kind zone, likewise, cites the first time without an offset for a timestamptz column, and its zone as Stored.
 // The kind iso-time cites the first time that may keep its T in a database that compares times as text.
-// The kinds text, text-column and code cite a number or a date that stays text.
+// The kind code cites a number that stays text.
 type Note struct {
-	// Kind is century, zone, iso-time, text, text-column, code, json-string, no-header, format, merged, merged-number, spanning, unit, units, hidden-column, hidden-rows or header.
+	// Kind is century, zone, iso-time, code, format, merged, merged-number, spanning, unit, units, hidden-column or hidden-rows.
 	Kind   string `json:"kind"`
 	Column string `json:"column,omitempty"` // empty for a note about rows
 	Line   int    `json:"line"`
@@ -21,18 +21,16 @@ type Note struct {
 	Shown  string `json:"shown,omitempty"`
 	Stored string `json:"stored,omitempty"`
 
-	field int // from 1
+	field      int    // from 1
+	cells      []Cell // the first, as they are shown
+	hasPercent bool
 }
 
 const (
 	centuryNote      = "century"
 	zoneNote         = "zone"
 	isoTimeNote      = "iso-time"
-	textNote         = "text"        // [Options].AsConsole, or for JSON a reading, would give the column a type
-	textColumnNote   = "text-column" // the table has a text column for it
-	codeNote         = "code"        // a number would lose a part of it
-	jsonStringNote   = "json-string" // a JSON column would get an object or an array as a string
-	noHeaderNote     = "no-header"   // the header looks like data
+	codeNote         = "code" // a number would lose a part of it
 	formatNote       = "format"
 	mergedNote       = "merged"        // over several rows
 	mergedNumberNote = "merged-number" // repeating it changes the column's sum
@@ -41,12 +39,11 @@ const (
 	unitsNote        = "units" // they differ within a column
 	hiddenColumnNote = "hidden-column"
 	hiddenRowsNote   = "hidden-rows"
-	headerNote       = "header" // [Dialect].AsShown would take this line
 )
 
 // needsReview reports whether a note is about a guess.
 func (n Note) needsReview() bool {
-	return !slices.Contains([]string{unitNote, centuryNote, zoneNote, isoTimeNote, textNote, textColumnNote, codeNote, jsonStringNote}, n.Kind)
+	return !slices.Contains([]string{unitNote, centuryNote, zoneNote, isoTimeNote, codeNote}, n.Kind)
 }
 
 // notes collects one note of each kind for each column.
@@ -61,12 +58,12 @@ type noteKey struct {
 	field int
 }
 
-// add counts a note, and returns it if it is the first of its kind.
+// add counts a note, and returns the first of its kind.
 func (ns *notes) add(n Note) *Note {
 	key := noteKey{n.Kind, n.field}
 	if i, known := ns.index[key]; known {
 		ns.list[i].Count++
-		return nil
+		return &ns.list[i]
 	}
 
 	if ns.index == nil {
@@ -81,11 +78,15 @@ func (ns *notes) add(n Note) *Note {
 // addCell counts a note about a cell.
 func (ns *notes) addCell(kind string, c xlsx.Cell, line, field int) {
 	n := ns.add(Note{Kind: kind, Line: line, field: field})
-	if n == nil {
+	n.hasPercent = n.hasPercent || c.Unit == "%"
+	if n.Count <= citedCells {
+		n.cells = append(n.cells, cellAt(line, withUnit(c.Shown.Text, c.Unit)))
+	}
+	if n.Count > 1 {
 		return
 	}
 
-	n.Shown = cellAt(line, withUnit(c.Shown.Text, c.Unit)).Text
+	n.Shown = n.cells[0].Text
 	n.Stored = cellAt(line, c.Stored.Text).Text
 	if c.Merged != nil {
 		n.Range = c.Merged.String()

@@ -31,7 +31,7 @@ type Dialect struct {
 	// Lossless says that Trivet has exported the file as lossless CSV. Nothing is then detected or skipped.
 	Lossless bool `json:"lossless,omitempty"`
 	// AsShown reads a file as a person would: cells have the meaning of their format, merged cells apply to
-	// each of their rows, years may name columns, and times of day, durations and failed formulas are recognised.
+	// each of their rows, and years may name columns. [Inspect] does so anyway, but asks about 19% unless it is set.
 	AsShown bool `json:"as_shown,omitempty"`
 	// NoHeader says that HeaderLine is the first row of data.
 	NoHeader bool `json:"no_header,omitempty"`
@@ -39,11 +39,14 @@ type Dialect struct {
 	// its number.
 	JSON bool `json:"json,omitempty"`
 	// List is the key of the list whose objects are the records of a JSON file. All else in the file is left out.
+	// In [Options] it may be [WholeObject].
 	List string `json:"list,omitempty"`
+
+	isTyped bool // the JSON is a result that Trivet has exported with its types
 }
 
 // isExact reports whether the file gives the type of each value, and has only data.
-func (d Dialect) isExact() bool { return d.Lossless || d.JSON }
+func (d Dialect) isExact() bool { return d.Lossless || d.isTyped }
 
 // Reader reads the records of a file, from its header on.
 type Reader struct {

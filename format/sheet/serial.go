@@ -17,7 +17,9 @@ var (
 	serialNumber = lazyregexp.New(`^[1-9]\d*([.,]\d+)?$`)
 	dateName     = lazyregexp.New(`(?i)date|datum|fecha|تاريخ|time|birth|geburt|naissance|deadline|` +
 		`expir|fällig|échéance|ed$|(^|[ _])(day|tag|jour|día|due|dob|born|start|end|since|until|when|month|at|on|am)$`)
-	numberName = lazyregexp.New(`(?i)(^|[ _])(id|no|nr)\.?$|number|nummer|code|zip|plz|salary|gehalt`)
+	// surelyDates matches the names under which such numbers stop an import.
+	surelyDates = lazyregexp.New(`(?i)(^|[ _])date($|[ _])|datum$|^fecha|birthday`)
+	numberName  = lazyregexp.New(`(?i)(^|[ _])(id|no|nr)\.?$|number|nummer|code|zip|plz|salary|gehalt`)
 )
 
 // parseSerial returns the days that a cell stands for, or 0 if it is no plain number.

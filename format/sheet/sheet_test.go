@@ -15,6 +15,10 @@ func read(t *testing.T, file string, o Options) (*Layout, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
+	if l.Invalid() > 0 && !o.SkipInvalid {
+		return nil, "", Questions{l.invalidQuestion()}
+	}
+
 	var rows []string
 	err = l.Each(strings.NewReader(file), func(row []string) error {
 		rows = append(rows, strings.Join(row, "|"))
@@ -55,7 +59,7 @@ func TestFilesOfPrograms(t *testing.T) {
 func TestDecisions(t *testing.T) {
 	for cells, want := range map[string]string{
 		"1.234_1,5":             "REAL cell 3: 1234 1.5",
-		"12 %_7%":               "INTEGER cell 2: 12 7",
+		"12 %_7%":               "NUMERIC cell 2: 12 7",
 		"12 %_0.5":              "TEXT mixed 3: 12 % 0.5",
 		"5 €_5 $":               "TEXT mixed 3: 5 € 5 $",
 		"some_1_2":              "TEXT mixed 2: some 1 2",
@@ -63,7 +67,7 @@ func TestDecisions(t *testing.T) {
 		"1.50_4.1":              "REAL cell 2: 1.50 4.1",
 		"1.9_1.10":              "TEXT ambiguous 3: 1.9 1.10",
 		"0.5_132.50":            "REAL cell 2: 0.5 132.50",
-		"1_2_n/a":               "TEXT mixed 4: 1 2 n/a",
+		"1_2_n/a":               "INTEGER cell 2: 1 2 ",
 		"1,234_2,500":           "TEXT ambiguous 2: 1,234 2,500",
 		"1.234;0,5":             "INTEGER others 2: 1234|0.5",
 		"12.50_3":               "REAL cell 2: 12.50 3",
@@ -75,7 +79,7 @@ func TestDecisions(t *testing.T) {
 		"1/13/2026 2:05 PM":     "TIMESTAMP cell 2: 2026-01-13 14:05:00",
 		"2026-03-14":            "DATE cell 2: 2026-03-14",
 		"2026-03-14 09:30":      "TIMESTAMP cell 2: 2026-03-14 09:30",
-		"24.12.55":              "TEXT ambiguous 2: 24.12.55",
+		"24.12.55":              "DATE cell 2: 2055-12-24",
 		"31.02.2026":            "TEXT cell 2: 31.02.2026",
 	} {
 		file := "a;\n" + strings.ReplaceAll(cells, "_", ";\n") + ";\n"
@@ -105,7 +109,7 @@ func TestSerialDates(t *testing.T) {
 		}
 	}
 	for cell, want := range map[string]string{
-		"46095": "2026-03-14", "61": "1900-03-01", "46095,75": "2026-03-14 18:00:00", "60": "cannot be read", "NaN": "cannot be read",
+		"46095": "2026-03-14", "61": "1900-03-01", "46095,75": "2026-03-14 18:00:00", "60": "cannot be read", "Inf": "cannot be read",
 	} {
 		_, rows, err := read(t, "a;b\n"+cell+";1", Options{Columns: map[string]Reading{"a": serialDate}})
 		if !strings.Contains(fmt.Sprint(rows, err), want) {
@@ -187,17 +191,9 @@ func TestQuoteWithinAField(t *testing.T) {
 
 func TestAccountingZero(t *testing.T) {
 	const file, numbers = "n,v\na,\" $1,200.50 \"\nb, $(30.00)\nc, $-   \n", "a|1200.50 b|-30.00 c|0"
-	for _, c := range []struct {
-		Options
-		want string
-	}{
-		{Options{Dialect: Dialect{AsShown: true}}, numbers},
-		{Options{Columns: map[string]Reading{"v": DecimalPoint}}, numbers},
-		{Options{Types: map[string]string{"v": "numeric"}}, numbers},
-		{Options{AllTypes: true}, "a| $1,200.50  b| $(30.00) c| $-   "}, // as released
-	} {
-		if _, got, err := read(t, file, c.Options); got != c.want {
-			t.Errorf("%+v: got %q, %v", c, got, err)
+	for _, o := range []Options{{}, {Columns: map[string]Reading{"v": DecimalPoint}}, {Types: map[string]string{"v": "numeric"}}} {
+		if _, got, err := read(t, file, o); got != numbers {
+			t.Errorf("%+v: got %q, %v", o, got, err)
 		}
 	}
 }

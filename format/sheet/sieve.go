@@ -22,7 +22,7 @@ type sieve struct {
 	header []string
 	keep   func(record) error
 
-	skipsTotals bool // also the doubtful ones
+	next *Options // see [inspectOnce]
 
 	held    []record
 	bytes   int
@@ -30,6 +30,7 @@ type sieve struct {
 	totals  totals
 
 	subtotals []record // they wait for the last row
+	first     record   // of the data; it may be the total of the others
 }
 
 func (s *sieve) add(row record) error {
@@ -43,23 +44,43 @@ func (s *sieve) add(row record) error {
 
 // release classifies all buffered rows but the last few. few is 0 at the end of the file.
 func (s *sieve) release(few int) error {
-	for n := 0; !s.started && n < maxHeaderRows && len(s.held) > 1; n++ {
-		reason := s.headerReason(s.held[0].fields, s.below())
-		if reason == "" {
-			break
-		}
-		if err := s.skip(s.held[0], reason); err != nil {
+	if !s.started && !s.next.JSON {
+		if err := s.skipHeaders(); err != nil {
 			return err
 		}
-		s.held = s.held[1:]
-	}
-	if !s.started && len(s.held) > 1 && s.mayBeHeader(s.held[0].fields, s.below()) {
-		s.layout.SuspectHeader = startOf(s.held[0].fields, s.held[0].line)
 	}
 	s.started = true
 	for ; len(s.held) > few; s.held = s.held[1:] {
 		if err := s.judge(s.held[0], len(s.held) == 1); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// skipHeaders classifies the rows directly below the header.
+func (s *sieve) skipHeaders() error {
+	for n := 0; n < maxHeaderRows && len(s.held) > 1; n++ {
+		row := s.held[0]
+		shape := shapeOf(row.fields, s.below())
+		reason := s.headerReason(row.fields, shape)
+		hasName := s.hasName(row.fields, shape)
+		isBetter := reason == HeaderRow && (hasName || len(shape.words) > 1) && s.isMerged(row.fields) && distinct(row.fields) == len(row.fields)
+
+		switch {
+		case isBetter && s.next.HeaderLine == 0 && !s.next.NoHeader: // "Order,,Money" above "id,customer,amount"
+			s.next.HeaderLine = row.line
+			return errAgain
+		case reason == UnitsRow, reason == HeaderRow && (isBetter || hasName && !s.isMerged(row.fields)):
+			if err := s.skip(row, reason); err != nil {
+				return err
+			}
+			s.held = s.held[1:]
+		case reason == HeaderRow, s.mayBeHeader(row.fields, shape):
+			s.layout.SuspectHeader = startOf(row.fields, row.line)
+			return nil
+		default:
+			return nil
 		}
 	}
 	return nil
@@ -73,7 +94,7 @@ func (s *sieve) below() []record {
 
 func (s *sieve) repeatsHeader(r record) bool {
 	isName := func(name, cell string) bool { return name == strings.TrimSpace(cell) }
-	return len(s.header) > 1 && slices.EqualFunc(s.header, r.fields, isName)
+	return len(s.header) > 1 && !s.next.JSON && slices.EqualFunc(s.header, r.fields, isName)
 }
 
 func (s *sieve) skip(r record, reason SkipReason) error {
@@ -84,6 +105,12 @@ func (s *sieve) judge(r record, isLast bool) error {
 	if s.repeatsHeader(r) {
 		return s.skip(r, HeaderRow)
 	}
+	if r.line == s.next.topTotal {
+		return s.skip(r, TotalRow)
+	}
+	if s.first.line == 0 {
+		s.first = r
+	}
 
 	verdict, waits := s.totals.judge(r.fields, isLast)
 	switch verdict {
@@ -92,7 +119,7 @@ func (s *sieve) judge(r record, isLast bool) error {
 	case isTotal:
 		return s.skip(r, TotalRow)
 	case mayBeTotal:
-		if s.skipsTotals {
+		if s.next.SkipTotals {
 			return s.skip(r, TotalRow)
 		}
 		s.layout.suspect(startOf(r.fields, r.line), isLast)
@@ -144,6 +171,7 @@ func isValue(cell string) bool {
 // shape counts how the cells of a row differ from the columns below them.
 type shape struct {
 	values int // numbers and dates
+	years  int // among them
 	units  int // above numbers
 	// isLetter reports that the only unit is a single letter, which may also be a size or a grade.
 	isLetter bool
@@ -173,6 +201,9 @@ func shapeOf(row []string, below []record) shape {
 		case missingValue.MatchString(cell):
 		case isValue(cell):
 			s.values++
+			if year.MatchString(cell) {
+				s.years++
+			}
 		case !isNumeric:
 			s.texts++
 		case isUnit(cell):
@@ -186,32 +217,45 @@ func shapeOf(row []string, below []record) shape {
 
 // headerReason returns why a row directly below the header is not data, or "" if it is data. One
 // word in a numeric column is not enough, since people write missing values that way.
-func (s *sieve) headerReason(row []string, below []record) SkipReason {
-	shape, names := shapeOf(row, below), map[string]bool{}
-	for _, name := range s.header {
-		names[name] = true
-	}
-	delete(names, "")
-	isMerged := len(names) < filled(row) // cells of the header span several columns
+func (s *sieve) headerReason(row []string, shape shape) SkipReason {
 	switch {
 	case shape.values > 0, shape.isLetter && shape.texts > 0:
 		return ""
 	case shape.units > 0 && len(shape.words) == 0:
 		return UnitsRow
 	case shape.units+len(shape.words) > 1,
-		len(shape.words) == 1 && (isMerged || shape.gaps > 0 && shape.texts == 0 || s.hasName(row, shape)):
+		len(shape.words) == 1 && (s.isMerged(row) || shape.gaps > 0 && shape.texts == 0 || s.hasName(row, shape)):
 		return HeaderRow
 	}
 	return ""
 }
 
-// mayBeHeader reports whether the first row that is kept deserves a look.
-func (s *sieve) mayBeHeader(row []string, below []record) bool {
-	shape := shapeOf(row, below)
-	if shape.values > 0 { // years or dates below a cell that spans several columns
-		return shape.gaps > 0 && shape.texts == 0
+// isMerged reports whether the header has fewer names than a row has cells, as if some spanned several columns.
+func (s *sieve) isMerged(row []string) bool { return distinct(s.header) < filled(row) }
+
+// distinct counts the different cells of a row that are not empty.
+func distinct(row []string) int {
+	cells := map[string]bool{}
+	for _, cell := range row {
+		cells[strings.TrimSpace(cell)] = true
 	}
-	return len(shape.words) == 1 || s.hasName(row, shape) || slices.ContainsFunc(row, textsName.MatchString)
+	delete(cells, "")
+	return len(cells)
+}
+
+// mayBeHeader reports whether the first row has years below a heading, or typical names that no other row has.
+func (s *sieve) mayBeHeader(row []string, shape shape) bool {
+	if shape.values > 0 {
+		return shape.years == shape.values && shape.gaps > 0 && shape.texts == 0
+	}
+
+	for i, cell := range row {
+		recurs := slices.ContainsFunc(s.below(), func(r record) bool { return r.fields[i] == cell })
+		if textsName.MatchString(cell) && !recurs {
+			return true
+		}
+	}
+	return s.hasName(row, shape)
 }
 
 // textsName matches common names of text columns.

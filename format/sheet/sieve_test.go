@@ -48,7 +48,7 @@ func TestRowsThatAreNoData(t *testing.T) {
 		"t,v,p_s,m/s,[hPa]_1,2,3":                                 "units 2",
 		"day,n,price_YYYY-MM-DD,text,in EUR_2026-01-01,A,1.5":     "units 2",
 		"Name,Menge,Preis_name,quantity,price_A,1,2.5_B,2,3.5":    "header 2",
-		"n,Sales,_,Q1,Q2_,€,€_A,1,2_B,3,4_C,5,6":                  "header 2 units 3",
+		"n,Sales,_,Q1,Q2_,€,€_A,1,2_B,3,4_C,5,6":                  "suspect 2",
 		"n,qty_A,1_n,qty_B,5":                                     "header 3",
 		"company,sales_Shell,10_BP,20_Total,25":                   "suspect 4",
 		"company,sales_Shell,10_Total,25_BP,20":                   "",
@@ -59,19 +59,25 @@ func TestRowsThatAreNoData(t *testing.T) {
 		"a,b_1,1_1,1_2,2":                                         "",
 		"n,qty_A,0_B,0_,0":                                        "",
 		"n,a,b_A,n/a,unknown_B,1,2_C,3,4":                         "",
-		"n,a,b_A,sick,sick_B,1,2_C,3,4":                           "suspect 2",
+		"n,a,b_A,sick,sick_B,1,2_C,3,4":                           "", // a word among numbers is another question
 		"n,a_A,(5)_B,1_C,3":                                       "",
-		"n,a_A,many_B,1_C,3":                                      "suspect 2",
+		"n,a_A,many_B,1_C,3":                                      "", // a word among numbers is another question
 		"Name,Menge_name,how many_A,1_B,2":                        "header 2",
 		"Artikel,Preis_item,price_A,1.5_B,2.5":                    "header 2",
 		"Menge_Quantity_1_2":                                      "header 2",
-		"Ort,Höhe_place,altitude_Ulm,478_Kiel,5":                  "suspect 2",
-		"n,qty_A,many_B,1_C,3_Total,7":                            "suspect 2 suspect 5",
+		"Ort,Höhe_place,altitude_Ulm,478_Kiel,5":                  "", // a word among numbers is another question
+		"n,qty_A,many_B,1_C,3_Total,7":                            "suspect 5",
 		"n,unit,size_Flour,kg,L_Milk,l,M":                         "",
 		"n,size_Shirt,L_Shoe,42_Boot,44":                          "",
 		"Kunde,Ort_customer,city_Ann,Ulm_Bob,Kiel":                "suspect 2",
 		"Team,Leiter_team,lead_A,Ann_B,Bob":                       "suspect 2",
 		"n,plan,actual_,2025,2026_A,1,2_B,3,7":                    "suspect 2",
+		"n,sum_Total,3_A,1_B,2":                                   "total 2",
+		"id,n_Total,30_1,10_2,20_Total,30":                        "total 2 total 5",
+		"n,sum_Total,4_A,1_B,2":                                   "suspect 2",
+		"n,qty_,9_A,4_B,5":                                        "suspect 2",
+		"n,qty_C,3_A,1_B,2":                                       "",
+		",house_Ann,7a_Bob,12_Cho,9":                              "suspect 2",
 		"n,a,b_A,,_B,1,2":                                         "",
 	} {
 		file = strings.ReplaceAll(file, "_", "\n")
@@ -88,7 +94,7 @@ func TestRowsThatAreNoData(t *testing.T) {
 				got = append(got, fmt.Sprint("suspect ", row.Line))
 			}
 		}
-		if strings.Join(got, " ") != want || want != "" && !l.Guessed() {
+		if strings.Join(got, " ") != want || strings.Contains(want, "suspect") != l.Questions().Has(AskHeader, AskTotal) {
 			t.Errorf("%q: %s; want %s", file, got, want)
 		}
 		few, _, err := read(t, file, Options{SkipTotals: true})

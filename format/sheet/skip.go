@@ -79,27 +79,6 @@ func (l *Layout) suspect(row Cell, isLast bool) {
 	}
 }
 
-// errInvalid returns an error that lists all invalid rows, or nil if there are none.
-func (l *Layout) errInvalid() error {
-	var problems []string
-	for _, row := range l.Skipped {
-		if row.Reason == InvalidRow {
-			problems = append(problems, row.Problem)
-		}
-	}
-	if problems == nil {
-		return nil
-	}
-
-	padding := ""
-	if l.ShortRows > 0 && !l.given.PadRows {
-		padding = "; --pad-rows takes missing last fields as empty"
-	}
-	return fmt.Errorf("%s\n%d of %d rows are invalid, so none is imported; correct them, or import "+
-		"the others with --skip-invalid%s", strings.Join(problems, "\n"), len(problems),
-		l.Rows+len(l.Skipped), padding)
-}
-
 func startOf(row []string, line int) Cell {
 	var cells []string
 	for _, cell := range row {

@@ -119,9 +119,28 @@ func (s *sieve) skipSubtotals() error {
 	return nil
 }
 
-// finish classifies the last rows of the file, and keeps those that still wait.
+// judgeFirst classifies the first row, once the others are summed up.
+func (s *sieve) judgeFirst() error {
+	if s.first.line == 0 || s.next.topTotal != 0 {
+		return nil
+	}
+
+	switch v := s.totals.judgeFirst(s.first.fields); {
+	case v == isTotal, v == mayBeTotal && s.next.SkipTotals:
+		s.next.topTotal = s.first.line
+		return errAgain
+	case v == mayBeTotal:
+		s.layout.Suspects = slices.Insert(s.layout.Suspects, 0, startOf(s.first.fields, s.first.line))
+	}
+	return nil
+}
+
+// finish classifies the first and the last rows of the file, and keeps those that still wait.
 func (s *sieve) finish() error {
 	if err := s.release(0); err != nil {
+		return err
+	}
+	if err := s.judgeFirst(); err != nil {
 		return err
 	}
 

@@ -61,7 +61,7 @@ var (
 // leavesToTable reports whether a cell has one meaning for its column, whichever reading the user has chosen.
 func (g *guess) leavesToTable(cell string) bool {
 	if notFinite.MatchString(cell) {
-		return g.options.AllTypes && (g.target == timeTarget || g.target == numberTarget)
+		return g.target == timeTarget || g.target == numberTarget
 	}
 
 	v, isDate := YearFirst.read(cell)

@@ -53,16 +53,16 @@ func (g *guess) noteT(cell string, line int) {
 // timeNotes returns the notes about the centuries and zones that the cells of c leave open, and about a T.
 func (g *guess) timeNotes(c Column) (all []Note) {
 	h := g.left[0]
-	mayBeChosen := g.options.AsShown && !h.version // the console's review offers the date
+	mayBeChosen := !h.version // the console's review offers the date
 	if n := h.century; n.Count > 0 && (c.Reading != Text || g.target == timeTarget || mayBeChosen) {
 		n.Column = g.name
 		all = append(all, n)
 	}
 
-	if g.zoneless.Count > 0 && instantType.MatchString(cmp.Or(g.options.Types[strings.ToLower(g.name)], c.Type)) {
+	if g.zoneless.Count > 0 && instantType.MatchString(cmp.Or(g.declared, c.Type)) {
 		all = append(all, g.zoneless)
 	}
-	if g.withT.Count > 0 && c.Reading != Text && (g.options.AsConsole || g.options.JSON) {
+	if g.withT.Count > 0 && c.Reading != Text {
 		all = append(all, g.withT)
 	}
 	return all

@@ -14,9 +14,8 @@ func TestNotesAboutTimes(t *testing.T) {
 		{instants, "", []string{"2026-07-01 09:00Z", "2026-07-01 09:00:00.5+02", "7/25/2026 9:00 am -04:00",
 			"20260701T090000Z", "2026-07-01 09:00 Europe/Berlin", "infinity", ""}},
 		{Options{Types: map[string]string{"version": "timestamp without time zone"}}, "", []string{"2026-07-01 09:00"}},
-		{Options{AllTypes: true}, zoneNote, []string{"2026-07-01 09:00\nb,2026-07-01 09:00Z"}},
+		{Options{}, zoneNote, []string{"2026-07-01 09:00\nb,2026-07-01 09:00Z"}},
 		{Options{}, "", []string{"1.3.11", "2026-07-01 09:00"}},
-		{Options{Dialect: Dialect{AsShown: true}}, "", []string{"1.3.11"}},
 		{Options{Columns: map[string]Reading{"version": DayFirst}}, centuryNote, []string{"1.3.11"}},
 	} {
 		for _, cell := range c.cells {

@@ -151,7 +151,7 @@ func (c *columnSums) gives(cell string, least int, orMean bool) bool {
 	return false
 }
 
-// totals detects rows that total the rows above them.
+// totals detects rows that total the rows above them, or in the first row those below.
 type totals struct {
 	columns []columnSums
 	rows    int // number of data rows
@@ -203,6 +203,39 @@ func (t *totals) judge(row []string, isLast bool) (v verdict, waits bool) {
 	isSubtotal := t.isSubtotal(row, l) // before the sums include the row
 	v = t.add(row, l, isLast)
 	return v, isSubtotal && t.addSubtotal(row)
+}
+
+// judgeFirst classifies the first row as if it were the last. It takes that row out of the sums, which are then spent.
+func (t *totals) judgeFirst(row []string) verdict {
+	t.rows--
+	for i, cell := range row {
+		t.columns[i].keepOthers(strings.TrimSpace(cell))
+	}
+
+	switch l := labelOf(row); {
+	case t.isUnmistakable(row, l, (*columnSums).equals):
+		return isTotal
+	case t.rows > 0 && t.resemblesTotal(row, l, true):
+		return mayBeTotal
+	}
+	return isData
+}
+
+// keepOthers leaves only the sums of the data without its first cell.
+func (c *columnSums) keepOthers(first string) {
+	isNumber := false
+	for i, mark := range marks {
+		if n := numberOf(first, mark); n.ok {
+			c.plain[i].value -= n.value
+			c.plain[i].n--
+			isNumber = true
+		}
+	}
+
+	if first != "" && !isNumber {
+		c.texts--
+	}
+	c.all, c.group = c.plain, c.plain
 }
 
 // add adds a row to the sums, as data or as what may be a total.

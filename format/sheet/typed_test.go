@@ -15,7 +15,7 @@ func outcome(t *testing.T, file string, o Options) string {
 	if err != nil {
 		return err.Error()
 	}
-	if l.Undecided() != nil {
+	if l.Questions().Has(AskReading, AskCentury) {
 		return "a question"
 	}
 
@@ -29,7 +29,7 @@ func outcome(t *testing.T, file string, o Options) string {
 // oneColumn returns a file whose column v has some cells, which are separated by underscores.
 func oneColumn(cells string) string { return "sep=;\nv\n" + strings.ReplaceAll(cells, "_", "\n") }
 
-func TestEverydayValuesGetTheirTypesOnRequest(t *testing.T) {
+func TestEverydayValuesGetTheirTypes(t *testing.T) {
 	for cells, want := range map[string]string{
 		"2026-03-01T09:30:00Z":          "TIMESTAMPTZ: 2026-03-01T09:30:00Z",
 		"2026-03-01T09:30":              "TIMESTAMP: 2026-03-01T09:30",
@@ -38,17 +38,12 @@ func TestEverydayValuesGetTheirTypesOnRequest(t *testing.T) {
 		"950_NA_4200":                   "INTEGER: 950  4200",
 		"DE_NA_NO":                      "TEXT: DE NA NO",
 		"0.30000000000000004":           "REAL: 0.30000000000000004",
-		"999999999999999.99":            "TEXT: 999999999999999.99",
+		"999999999999999.99":            "REAL: 999999999999999.99",
 		"a_~~~_b":                       "TEXT: a ~~~ b",
 		"f_t":                           "TEXT: f t",
 	} {
-		if got := outcome(t, oneColumn(cells), Options{AllTypes: true}); got != want {
-			t.Errorf("%s: got %s, want %s", cells, got, want)
-		}
-
-		want = "TEXT: " + strings.ReplaceAll(cells, "_", " ")
 		if got := outcome(t, oneColumn(cells), Options{}); got != want {
-			t.Errorf("%s for a script: got %s, want %s", cells, got, want)
+			t.Errorf("%s: got %s, want %s", cells, got, want)
 		}
 	}
 }
@@ -68,8 +63,8 @@ func TestTypeOfTheTargetDecides(t *testing.T) {
 		{"date", "03.04.2026", "DATE: 2026-04-03"},
 		{"timestamptz", "03/04/2026 10:00_infinity", "a question"},
 		{"date", "03/04/2026_13/04/2026", "DATE: 2026-04-03 2026-04-13"},
-		{"boolean", "true_no", "TEXT: true no"},
-		{"date", "24.12.55", "TEXT: 24.12.55"},
+		{"boolean", "true_no", "BOOLEAN: 1 0"},
+		{"date", "24.12.55", "a question"},
 		{"integer", "10.100.200.250", "TEXT: 10.100.200.250"},
 		{"text", "1.234,5", "TEXT: 1.234,5"},
 	} {
@@ -81,7 +76,7 @@ func TestTypeOfTheTargetDecides(t *testing.T) {
 }
 
 func TestChosenReadingLeavesClearValuesToTheTable(t *testing.T) {
-	o := Options{Types: map[string]string{"v": "date"}, Columns: map[string]Reading{"v": DayFirst}, AllTypes: true}
+	o := Options{Types: map[string]string{"v": "date"}, Columns: map[string]Reading{"v": DayFirst}}
 	got := outcome(t, oneColumn("2026-01-02_03/04/2026_infinity"), o)
 	if want := "DATE: 2026-01-02 2026-04-03 infinity"; got != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -112,20 +107,15 @@ func TestWorkbookReadsLikeCSV(t *testing.T) {
 	}
 }
 
-func TestTimesAndFailuresAsShown(t *testing.T) {
+func TestTimesAndFailures(t *testing.T) {
 	for cells, want := range map[string]string{
 		"9:00:00_1:30 PM":   "TIME: 09:00:00 13:30:00",
 		"08:30:00_26:00:00": "INTERVAL: 08:30:00 26:00:00",
-		"3:16_4:12":         "TEXT: 3:16 4:12",
+		"3:16_4:12":         "a question",
 		"1_#DIV/0!_2":       "INTEGER: 1  2",
 	} {
-		if got := outcome(t, oneColumn(cells), Options{Dialect: Dialect{AsShown: true}}); got != want {
+		if got := outcome(t, oneColumn(cells), Options{}); got != want {
 			t.Errorf("%s: got %s, want %s", cells, got, want)
-		}
-
-		want = "TEXT: " + strings.ReplaceAll(cells, "_", " ")
-		if got := outcome(t, oneColumn(cells), Options{AllTypes: true}); got != want {
-			t.Errorf("%s for a script: got %s, want %s", cells, got, want)
 		}
 	}
 }

@@ -41,12 +41,9 @@ type value struct {
 	code   bool   // converting to a number would lose data: 007, +49, twenty digits
 	unsure bool   // the text may not be this type: 555 123 456, 10.100.200.250, a two-digit year
 	zoned  bool   // the time has an offset from UTC
-	dash   bool   // a zero that is written without a digit
-	// extended marks a spelling that scripts get as text; see [Options].AllTypes.
+	// extended marks a spelling that is too uncommon, or too close to a word, to tell data from a header.
 	extended bool
-	// rare marks a spelling that is guessed only with [Options].AsConsole.
-	rare bool
-	long bool // a fraction with more digits than a floating-point number keeps
+	rare     bool // likewise, and no number to [isNumber]
 }
 
 // readTyped is like read for a cell whose type the file may give. Its spelling then leaves no doubt.
@@ -108,16 +105,14 @@ func readBoolean(cell string) (value, bool) {
 // missingTexts stand for NULL among numbers, dates and booleans.
 var missingTexts = strings.Fields(`NA N/A n/a #N/A n.a. NaN nan NULL null None \N - – ? .`)
 
-// isMissing reports whether a cell is one of missingTexts. An existing column may store NaN.
-func (t target) isMissing(cell string) bool {
-	return slices.Contains(missingTexts, strings.TrimSpace(cell)) && (cell != "NaN" || t != numberTarget)
-}
-
 // formulaError matches what a spreadsheet shows for a formula that has failed.
 var formulaError = lazyregexp.New(`^#(DIV/0!|VALUE!|REF!|NAME\?|NUM!|NULL!|SPILL!|CALC!|WERT!|BEZUG!|ZAHL!|NV)$`)
 
-// isFailure reports whether a cell is a formula's error that counts as a missing value.
-func (d Dialect) isFailure(cell string) bool { return d.AsShown && formulaError.MatchString(cell) }
+// isMissing reports whether a cell is one of missingTexts, or a formula's error. An existing column may store NaN.
+func (t target) isMissing(cell string) bool {
+	return slices.Contains(missingTexts, strings.TrimSpace(cell)) && (cell != "NaN" || t != numberTarget) ||
+		strings.HasPrefix(cell, "#") && formulaError.MatchString(cell)
+}
 
 func isNumber(cell string) bool {
 	a, point := DecimalPoint.read(cell)
@@ -141,19 +136,6 @@ var (
 
 // The number of digits that SQLite's integers and reals hold exactly.
 const integerDigits, realDigits = 18, 15
-
-// isPrintedFloat reports whether a number's digits survive as a floating-point number.
-func isPrintedFloat(text, digits string) bool {
-	const most = 17
-	digits = strings.Trim(digits, "0")
-	f, err := strconv.ParseFloat(text, 64)
-	if err != nil || len(digits) > most {
-		return false
-	}
-
-	printed := strconv.FormatFloat(f, 'e', len(digits)-1, 64)
-	return strings.HasPrefix(strings.Replace(printed, ".", "", 1), digits)
-}
 
 func readNumber(cell, mark string) (v value, ok bool) {
 	start, end := strings.IndexFunc(cell, isDigit), strings.LastIndexFunc(cell, isDigit)+1
@@ -185,7 +167,6 @@ func readNumber(cell, mark string) (v value, ok bool) {
 	}
 	v.extended = v.fine && len(whole)+len(fraction) > realDigits
 	v.code = len(whole) > 1 && whole[0] == '0' || len(whole) > integerDigits && !v.fine || cell == "-0"
-	v.long = v.extended && (len(whole) > integerDigits || !isPrintedFloat(v.text, whole+fraction))
 	v.unsure = v.unsure || sign == "+" || sign != "" && end < len(cell)
 	switch sign {
 	case "-", "−", "–", "()":
@@ -202,7 +183,7 @@ func readAccountingZero(cell string) (value, bool) {
 	}
 
 	sign, unit := signAndUnit(cell)
-	return value{text: "0", unit: unit, dash: true}, (sign == "-" || sign == "–") && unit != "%" && units.MatchString(unit)
+	return value{text: "0", unit: unit}, (sign == "-" || sign == "–") && unit != "%" && units.MatchString(unit)
 }
 
 // signAndUnit splits the text around a number's digits into sign and unit.

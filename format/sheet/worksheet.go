@@ -103,17 +103,16 @@ func (s *worksheet) skipTitle(asShown bool) {
 		table = append(table, record{fields: s.recordOf(row).fields[margin:], line: row.line})
 	}
 
-	length, seen := titleLength(table, false), seenTitleLength(table)
+	if !asShown {
+		s.ahead = s.ahead[titleLength(table, false):]
+		return
+	}
+
+	seen := seenTitleLength(table)
 	for seen > 0 && filled(table[seen-1].fields) > 1 && continuesHeader(s.ahead[seen-1], s.ahead[seen], s.ahead[seen+1:]) {
 		seen--
 	}
-
-	if asShown {
-		length = seen
-	} else if seen != length {
-		s.notes.add(Note{Kind: headerNote, Line: table[seen].line})
-	}
-	s.ahead = s.ahead[length:]
+	s.ahead = s.ahead[seen:]
 }
 
 // seenTitleLength is like titleLength, but also finds a header with few cells below several lone ones.

@@ -13,7 +13,8 @@ import (
 	"trivet/internal/storage/tablefile"
 )
 
-// Inspect determines how to read a CSV file into its table, which may already exist.
+// Inspect determines how to read a CSV file into its table, which may already exist. The import
+// fails unless o answers the layout's questions.
 func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.Layout, error) {
 	o.Types = map[string]string{}
 	o.TableColumns = nil
@@ -25,8 +26,7 @@ func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.L
 	if err != nil {
 		return nil, err
 	}
-	err = to.ask(ctx, "SELECT name, type FROM pragma_table_info("+quoteText(file.Table)+")",
-		func(row []string) { csvtype.AddColumn(&o, row[0], row[1]) })
+	err = to.ask(ctx, csvtype.ColumnsQuery(quoteText(file.Table)), func(row []string) { csvtype.AddColumn(&o, row[0], row[1], row[2]) })
 	if err != nil {
 		return nil, err
 	}
@@ -40,12 +40,6 @@ func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.L
 	l, err := sheet.Inspect(in, o)
 	if err == nil && !postgreSQL {
 		csvtype.FitClocksToSQLite(l)
-	}
-	if err == nil && !postgreSQL && !o.AllTypes && !o.AsConsole && l.Sheet == "" && !l.JSON {
-		if !l.Appends() && !l.Lossless {
-			csvtype.NoteISODates(l)
-		}
-		csvtype.KeepISODatesAsText(l)
 	}
 	return l, err
 }

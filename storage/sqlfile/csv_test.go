@@ -95,10 +95,9 @@ func TestTypesOfCSV(t *testing.T) {
 		{"12.50 1000.00", "REAL 12.5 1000.0"},
 		{"007 8", "TEXT 007 8"},
 		{"1e5 2", "TEXT 1e5 2"},
-		{"1.9 1.10", "TEXT 1.9 1.10"},
 		{"1.2.3 1", "TEXT 1.2.3 1"},
 		{"12345678901234567890 1", "TEXT 12345678901234567890 1"},
-		{"0.12345678901234567 1", "TEXT 0.12345678901234567 1"},
+		{"0.12345678901234567 1", "REAL 0.12345678901234566 1.0"},
 		{"1,5 2", "REAL 1.5 2.0"},
 		{"-0 1", "TEXT -0 1"},
 	} {
@@ -107,10 +106,9 @@ func TestTypesOfCSV(t *testing.T) {
 			t.Errorf("%s: %s, want %s (%v)", c.fields, got, c.want, err)
 		}
 	}
-	// With semicolons the comma may be a decimal one; where it may as well separate thousands, nothing is guessed.
+	// With semicolons the comma may be a decimal one.
 	for fields, want := range map[string]string{
-		"1,5 2": "REAL 1.5 2.0", "1,234 2,500": "TEXT 1,234 2,500", "1.234,50 2": "REAL 1234.5 2.0",
-		"1,5 2.5": "TEXT 1,5 2.5",
+		"1,5 2": "REAL 1.5 2.0", "1.234,50 2": "REAL 1234.5 2.0",
 	} {
 		got, err := tableOf(t, "a;b\nx;"+strings.ReplaceAll(fields, " ", "\nx;")+"\n")
 		if got = strings.ReplaceAll(strings.TrimPrefix(got, "a TEXT|b "), "\nx|", " "); err != nil || got != want {
@@ -126,6 +124,9 @@ func TestCSVRefused(t *testing.T) {
 		",\n,\n":                        "no header row",
 		"a,b\n1,2\n\n1,2,3\n":           "line 4 has 3, the header in line 1 has 2",
 		"a,b\n1,\"2\n":                  "quote",
+		"a;b\nx;1.9\ny;1.10":            "several ways",
+		"a;b\nx;1,234\ny;2,500":         "several ways",
+		"a;b\nx;1,5\ny;2.5":             "not written like the others",
 		"sep=\"\na\"b\n":                "delimiter",
 		"\ufeff":                        "the file is empty",
 		utf16le("a,b\n")[:5] + "\x00\n": "",
@@ -160,17 +161,5 @@ func TestSizeIsCheckedFirst(t *testing.T) {
 	in.schema.tables[0].rows = storage.DefaultSQLLimits().RowsChanged + 1
 	if SQLState(in.CheckSize(0)) != "54000" {
 		t.Error("too many rows pass")
-	}
-}
-
-func TestISODatesStayTextInSQLite(t *testing.T) {
-	to := newDatabase(t)
-	_, err := balanceOf(t, to, "day,at,due\n2026-03-14,2026-03-14 09:30,24.12.2026\n", false, false)
-	must(t, err)
-	var got string
-	must(t, to.ask(t.Context(), "SELECT group_concat(type) FROM pragma_table_info('t'), t WHERE day < '2027'",
-		func(row []string) { got = row[0] }))
-	if want := "TEXT,TEXT,DATE"; got != want {
-		t.Errorf("types %q, want %s", got, want)
 	}
 }

@@ -62,7 +62,7 @@ func (f File) withStoredTable(ctx context.Context, p Peer) (File, error) {
 // useStoredTable gives the file's table the name that it has in the database.
 func (in *Import) useStoredTable(ctx context.Context, to Peer) (err error) {
 	if in.file, err = in.file.withStoredTable(ctx, to); err == nil && in.append {
-		in.schema, err = in.file.tableSchema()
+		in.schema = in.file.tableSchema()
 	}
 	return err
 }

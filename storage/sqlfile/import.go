@@ -96,12 +96,22 @@ type Import struct {
 	postponed int // bytes in queue when it last broke a foreign key
 }
 
-// Open opens a file for import and reads its schema. Errors do not name the file.
-func Open(ctx context.Context, file File) (in *Import, err error) {
+// Open opens a file for import and reads its schema. Errors do not name the file. It fails with [sheet.Questions] if
+// the layout has any.
+func Open(ctx context.Context, file File) (*Import, error) {
+	if file.Layout != nil {
+		if err := file.Layout.Err(); err != nil {
+			return nil, err
+		}
+	}
+	return openUnasked(ctx, file)
+}
+
+func openUnasked(ctx context.Context, file File) (in *Import, err error) {
 	if file.oneTable() {
 		in = &Import{ctx: ctx, file: file, append: true, done: func() {}}
-		in.schema, err = file.tableSchema()
-		return in, err
+		in.schema = file.tableSchema()
+		return in, nil
 	}
 
 	in = &Import{ctx: ctx, file: file}

@@ -71,13 +71,13 @@ func TestRowsThatATableDoesNotKeep(t *testing.T) {
 		skipInvalid      bool
 		want             string // imported, already here, skipped
 	}{
-		{"a, b", trigger, false, "3 0 1, line 3"},
-		{"a UNIQUE, b", trigger, true, "2 0 2, line 3, line 4"},
-		{"a UNIQUE, b", "", true, "3 0 1, line 4"},
-		{"a UNIQUE, b AS (1)", "", true, "3 0 1, line 4"},
-		{"a UNIQUE ON CONFLICT IGNORE, b", "", false, "3 1 0"},
-		{"a UNIQUE ON CONFLICT REPLACE, b", "", false, "3 1 0"},
-		{"a, b NOT NULL ON CONFLICT IGNORE", "", false, "3 0 1, line 5"},
+		{"a, b INTEGER", trigger, false, "3 0 1, line 3"},
+		{"a UNIQUE, b INTEGER", trigger, true, "2 0 2, line 3, line 4"},
+		{"a UNIQUE, b INTEGER", "", true, "3 0 1, line 4"},
+		{"a UNIQUE, b INTEGER AS (1)", "", true, "3 0 1, line 4"},
+		{"a UNIQUE ON CONFLICT IGNORE, b INTEGER", "", false, "3 1 0"},
+		{"a UNIQUE ON CONFLICT REPLACE, b INTEGER", "", false, "3 1 0"},
+		{"a, b INTEGER NOT NULL ON CONFLICT IGNORE", "", false, "3 0 1, line 5"},
 	} {
 		for _, parts := range []bool{false, true} {
 			run(t, db, "DROP TABLE IF EXISTS t", "CREATE TABLE t ("+c.columns+")")
@@ -130,8 +130,8 @@ func TestRowThatFailsAnImportIsNamed(t *testing.T) {
 	db := newDatabase(t)
 	run(t, db, "CREATE TABLE known (b INTEGER PRIMARY KEY)", "INSERT INTO known VALUES (1), (2)")
 	for columns, want := range map[string]string{
-		"a UNIQUE, b":                   "line 5: table t: UNIQUE",
-		"a, b NOT NULL":                 "line 6: table t: NOT NULL",
+		"a UNIQUE, b INTEGER":           "line 5: table t: UNIQUE",
+		"a, b INTEGER NOT NULL":         "line 6: table t: NOT NULL",
 		"a, b INTEGER REFERENCES known": "line 5: table t: FOREIGN KEY",
 	} {
 		for _, parts := range []bool{false, true} {

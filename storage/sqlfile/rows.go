@@ -18,16 +18,12 @@ import (
 type rowFunc func(values []storage.SQLValue, line int) error
 
 // tableSchema returns the schema of a file that holds one table.
-func (f File) tableSchema() (sqliteSchema, error) {
-	if err := f.Layout.Undecided(); err != nil {
-		return sqliteSchema{}, err
-	}
-
+func (f File) tableSchema() sqliteSchema {
 	t := sqliteTable{name: f.Table, rows: int64(f.Layout.Rows), create: f.definition(func(name string) string { return name })}
 	for _, c := range f.Layout.Columns {
 		t.columns = append(t.columns, c.Name)
 	}
-	return sqliteSchema{tables: []sqliteTable{t}}, nil
+	return sqliteSchema{tables: []sqliteTable{t}}
 }
 
 // definition returns the statement that creates the file's table, with a dialect's names for its types.

@@ -80,7 +80,10 @@ func (endless) Read(p []byte) (int, error) {
 // TestRecordWithoutEnd: what has no end is not read into memory as a whole.
 func TestRecordWithoutEnd(t *testing.T) {
 	need.FullRun(t)
-	_, err := sheet.Inspect(io.MultiReader(strings.NewReader("a\n\""), endless{}), sheet.Options{})
+	_, err := sheet.Inspect(struct {
+		io.Reader
+		io.Seeker
+	}{io.MultiReader(strings.NewReader("a\n\""), endless{}), unseekable{}}, sheet.Options{})
 	if err == nil || !strings.Contains(err.Error(), "quotation mark") {
 		t.Errorf("CSV: %v", err)
 	}
@@ -88,3 +91,7 @@ func TestRecordWithoutEnd(t *testing.T) {
 		t.Errorf("SQL: %v", err)
 	}
 }
+
+type unseekable struct{}
+
+func (unseekable) Seek(int64, int) (int64, error) { return 0, errors.ErrUnsupported }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/format/sheet"
 	"trivet/internal/storage/importtrial"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
@@ -28,10 +29,14 @@ var errEnoughRefused = errors.New("the trial has met enough invalid rows")
 // and holds up no other writer. It reports what the table would hold. Only a file that cannot be read is an error.
 // Afterwards the peer can only be closed.
 func Try(ctx context.Context, to Peer, file File, parts bool) (*importtrial.Report, error) {
+	if file.Layout.Questions().Has(sheet.AskReading, sheet.AskCentury) { // the table would guess
+		return &importtrial.Report{NotTried: "the reading of a column is open"}, nil
+	}
+
 	t := &trial{isWhole: file.Layout.Rows <= importtrial.MaxRows, skips: file.Layout.SkipInvalid}
 	t.widens = file.widens()
 
-	in, err := Open(ctx, file)
+	in, err := openUnasked(ctx, file)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +120,7 @@ func (in *Import) compareColumns() error {
 	}
 
 	for _, name := range in.schema.tables[0].columns {
-		if indexOfName(all, name) < 0 && indexOfName(rowidNames, name) < 0 {
+		if indexOfName(all, name) < 0 && !sheet.IsRowid(name) {
 			t.Unknown = append(t.Unknown, name)
 		}
 	}
@@ -128,8 +133,6 @@ func (in *Import) compareColumns() error {
 
 	return in.countEmptied(stored)
 }
-
-var rowidNames = []string{"rowid", "_rowid_", "oid"}
 
 func indexOfName(names []string, name string) int {
 	return slices.IndexFunc(names, func(other string) bool { return strings.EqualFold(other, name) })

@@ -68,7 +68,7 @@ func (r *review) answeredOptions() (o sheet.Options, changed bool) {
 		switch reading := sheet.Reading(r.answer("column", i)); {
 		case reading == omitted:
 			o.Omit = append(o.Omit, c.Name)
-		case reading != "" && (reading != c.Reading || c.Reason == sheet.Ambiguous):
+		case reading != "" && (reading != c.Reading || r.asks(c)):
 			o.Columns[c.Name] = reading
 		}
 		if century := r.answer("century", i); century != "" {
@@ -83,6 +83,14 @@ func (r *review) answeredOptions() (o sheet.Options, changed bool) {
 		}
 	}
 	return o, changed
+}
+
+// asks reports whether the user must choose a column's reading. A page can ask without stopping anything, so it also
+// does that where a command would take 1.250 as COPY does, or keep a telephone number as text.
+func (r *review) asks(c sheet.Column) bool {
+	return c.Reason == sheet.Ambiguous || slices.ContainsFunc(r.asked, func(q sheet.Question) bool {
+		return q.Column == c.Name && q.Kind != sheet.AskUnknown && q.Kind != sheet.AskCentury
+	})
 }
 
 // IsOpen reports whether a question about a column has no answer.
@@ -118,5 +126,5 @@ func (r *review) answered() bool {
 	if r.Replaces() && r.form.Has("tried") && r.form.Get("tried") != shapeOf(r.Final) {
 		return false // the review has not said which columns would be emptied
 	}
-	return !r.IsOpen() && (r.Existing == 0 || r.Existed() != "") && (r.Final.SkipInvalid || r.Final.Invalid() == 0)
+	return !r.IsOpen() && (r.Existing == 0 || r.Existed() != "") && r.Open == nil
 }

@@ -123,21 +123,19 @@ func (c *transferSlots) begin(account int64) (done func(), err error) {
 // filesPage holds the data of the import and export page.
 type filesPage struct {
 	databaseEntry
-	Tables   []string
-	PGDump   bool     // the database has the dialect postgresql, whose SQL only pg_dump writes
-	Zones    []string // that the forms offer, the browser's first
-	Limit    int64
-	Copied   *Copied            // what was imported
-	Skipped  []sheet.SkippedRow // rows that were skipped
-	Suspects []sheet.Cell       // rows that were imported, though they may be totals
-	Table    string             // into which they went, if there is one
-	Differs  int                // the first line where the sheet shows something else than was imported
-	At       string             // distinguishes successive imports
-	File     File               // as entered in the form
-	Form     url.Values         // its other fields
-	Review   *review
-	Sheets   []string // of a workbook, if the user must choose one
-	Problem  *fileProblem
+	Tables  []string
+	PGDump  bool     // the database has the dialect postgresql, whose SQL only pg_dump writes
+	Zones   []string // that the forms offer, the browser's first
+	Limit   int64
+	Copied  *Copied            // what was imported
+	Skipped []sheet.SkippedRow // rows that were skipped
+	Table   string             // into which they went, if there is one
+	At      string             // distinguishes successive imports
+	File    File               // as entered in the form
+	Form    url.Values         // its other fields
+	Review  *review
+	Sheets  []string // of a workbook, if the user must choose one
+	Problem *fileProblem
 }
 
 // Found returns the number of rows in the imported file.
@@ -191,7 +189,6 @@ func (c *Console) showFiles(w http.ResponseWriter, r *http.Request, v *web.Visit
 		already, _ := strconv.ParseInt(form.Get("already"), 10, 64) // 0 if there is none
 		p.Copied = &Copied{tables, rows, already}
 		p.At = form.Get("at")
-		p.Differs, _ = strconv.Atoi(form.Get("differs")) // 0 if there is none
 	}
 
 	return c.renderFiles(w, r, v, session, p, http.StatusOK)

@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"mime/multipart"
-	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -99,29 +97,5 @@ func TestCopiesAreLimited(t *testing.T) {
 
 	if c.all != 0 || len(c.own) != 0 {
 		t.Errorf("left: %d %v, want no slot in use", c.all, c.own)
-	}
-}
-
-func TestISODatesStayTextForPrograms(t *testing.T) {
-	file := File{Path: filepath.Join(t.TempDir(), "t.csv"), Table: "t"}
-	if err := os.WriteFile(file.Path, []byte("day\n2026-03-14\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-
-	session, err := newConsoleFixture(t).store.OpenSQL(t.Context(), storage.SQLUser{Operator: true}, "shop", "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer session.Close()
-
-	for want, form := range map[string]url.Values{"TEXT": {}, "DATE": {"review": {""}}} {
-		p := &filesPage{Form: form}
-		l, err := p.layout(t.Context(), session, file)
-		if errors.Is(err, errReview) {
-			l, err = p.Review.Layout, nil
-		}
-		if err != nil || l.Columns[0].Type != want {
-			t.Errorf("%v: %+v, %v; want %s", form, l, err, want)
-		}
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,7 +19,6 @@ import (
 	"trivet/format/sheet"
 	"trivet/internal/base/crypt"
 	"trivet/internal/base/csvfile"
-	"trivet/internal/storage/csvtype"
 	"trivet/internal/storage/importtrial"
 	"trivet/storage"
 	"trivet/web"
@@ -67,16 +65,12 @@ func (c *Console) reportImport(w http.ResponseWriter, r *http.Request, v *web.Vi
 		return nil
 	}
 
-	done := &filesPage{databaseEntry: p.databaseEntry, Table: p.Table, Copied: &copied, Skipped: l.Skipped, Suspects: l.Suspects,
+	done := &filesPage{databaseEntry: p.databaseEntry, Table: p.Table, Copied: &copied, Skipped: l.Skipped,
 		At: strconv.FormatInt(c.now().UnixMilli(), 36)}
 	back := url.Values{"already": {strconv.FormatInt(copied.Already, 10)}, "tables": {strconv.Itoa(copied.Tables)},
 		"rows": {strconv.FormatInt(copied.Rows, 10)}, "at": {done.At}}
-	if i := slices.IndexFunc(l.Notes, csvtype.OffersChoice); i >= 0 && !l.AsShown {
-		done.Differs = l.Notes[i].Line
-		back.Set("differs", strconv.Itoa(done.Differs))
-	}
 
-	if previewed || len(l.Skipped)+len(l.Suspects) > 0 { // too much for a redirect's URL
+	if previewed || len(l.Skipped) > 0 { // too much for a redirect's URL
 		return c.renderFiles(w, r, v, session, done, http.StatusOK)
 	}
 	http.Redirect(w, r, "/sql/"+p.Name+"/files?"+back.Encode(), http.StatusSeeOther)
@@ -201,6 +195,10 @@ func (c *Console) receive(r *http.Request, f *File, form url.Values) (name strin
 				f.Table = strings.TrimSpace(string(value))
 			case "parts":
 				f.Parts = len(value) > 0
+			case "column", "omit", "widen", "century": // they may be repeated
+				if len(form[part.FormName()]) < sheet.MaxColumns {
+					form.Add(part.FormName(), string(value))
+				}
 			default:
 				if len(form) < 6*sheet.MaxColumns && len(part.FormName()) < maxField {
 					form.Set(part.FormName(), strings.TrimSpace(string(value)))
@@ -294,6 +292,12 @@ var fileTexts = map[string]string{
 
 // explain fills in p for err and returns the HTTP status.
 func (p *fileProblem) explain(err error) (status int) {
+	if questions, areOpen := errors.AsType[sheet.Questions](err); areOpen {
+		p.Text = "sql.file-questions"
+		p.Detail = questions.Explain(sheet.Answer.Field)
+		return http.StatusBadRequest
+	}
+
 	var typed *storage.Error
 	if errors.As(err, &typed) && typed.Kind == storage.KindInvalid {
 		p.Text = "sql.file-bad"

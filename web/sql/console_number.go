@@ -38,7 +38,7 @@ func (c column) readings(text, decimalMark string) []string {
 		return nil
 	}
 
-	options := sheet.Options{AsConsole: true, KeepAllRows: true, Dialect: sheet.Dialect{Separator: ";", HeaderLine: 1}}
+	options := sheet.Options{KeepAllRows: true, Dialect: sheet.Dialect{Separator: ";", HeaderLine: 1}}
 	file, err := sheet.Inspect(strings.NewReader("number\n\""+text+"\"\n"), options)
 	if err != nil {
 		return nil

@@ -23,11 +23,12 @@ type review struct {
 	*sheet.Layout                     // before the answers about its columns
 	Final         *sheet.Layout       // with them
 	Trial         *importtrial.Report // of Final; may be nil
+	Open          sheet.Questions     // by Final
 
 	IsRepeated bool                // the form is from a review of the same columns
 	confirmed  bool                // it is from a review of the same layout
 	widenings  map[string][]string // by column
-	asText     []sheet.AsText      // the columns that need a warning
+	asked      sheet.Questions     // by Layout
 
 	Token    string // hash of the layout
 	Table    string // its stored name
@@ -65,6 +66,40 @@ func (r *review) Remarks(column string) (all []web.Phrase) {
 	return all
 }
 
+// Stops returns the questions about a column, or with "" about the rows, that have no other text on the page. Those
+// about a column stay beside their answer.
+func (r *review) Stops(column string) (all []web.Phrase) {
+	questions := slices.Clone(r.Open)
+	for _, q := range r.asked {
+		if q.Column != "" && !slices.ContainsFunc(r.Open, func(open sheet.Question) bool { return open.Column == q.Column }) {
+			questions = append(questions, q)
+		}
+	}
+
+	for _, q := range questions {
+		key := "sql.stop-" + string(q.Kind)
+		switch {
+		case q.Column != column, sheet.Questions{q}.Has(sheet.AskInvalid, sheet.AskReading, sheet.AskCentury, sheet.AskUnits):
+		case q.Cells == nil:
+			all = append(all, web.NewPhrase(key))
+		default:
+			all = append(all, web.NewPhrase(key, q.Lines()))
+		}
+	}
+	return all
+}
+
+// AsksList reports whether the user has yet to say which list of JSON has the rows.
+func (r *review) AsksList() bool { return r.Open.Has(sheet.AskList) }
+
+// AskedLine returns the line about which the review asks, or has asked, whether it has the column names, or "".
+func (r *review) AskedLine() string {
+	if r.Open.Has(sheet.AskNoHeader, sheet.AskHeader) {
+		return fmt.Sprint(r.Open[0].Cells[0].Line)
+	}
+	return r.form.Get("header-line")
+}
+
 // reviewedColumn is a column with its questions.
 type reviewedColumn struct {
 	sheet.Column
@@ -79,10 +114,8 @@ type reviewedColumn struct {
 	Declared  string  // its type in the table, if that has the column
 	Widenings []field // the wider types, with their answers
 	Change    *importtrial.Change
-	Unknown   bool         // the table lacks it
-	Refused   bool         // the table refuses one of its values
-	StaysText bool         // the table's column is text, unlike the values
-	AsText    []web.Phrase // why sums and sorting will be wrong, and what to correct
+	Refused   bool // the table refuses one of its values
+	Stops     []web.Phrase
 
 	Twofold bool   // the sheet shows other values than it stores
 	Values  string // asShown or Stored; empty if the user must choose
@@ -97,7 +130,8 @@ type reviewedReading struct {
 // Column returns what the page shows of a column.
 func (r *review) Column(i int) reviewedColumn {
 	c := reviewedColumn{Column: r.Columns[i], Readings: r.readings(i), Values: asShown}
-	c.Asks = c.Reason == sheet.Ambiguous
+	c.Asks = r.asks(c.Column)
+	c.Stops = r.Stops(c.Name)
 	c.Stored = asStored + url.QueryEscape(c.Name)
 	if !c.Asks {
 		c.Proposed = c.Reading
@@ -108,13 +142,12 @@ func (r *review) Column(i int) reviewedColumn {
 	r.addValues(&c, i)
 	r.addFinal(&c)
 	r.addFindings(&c)
-	r.addAsText(&c)
 	return c
 }
 
 // Marked reports whether the column needs a look.
 func (c reviewedColumn) Marked() bool {
-	return c.Chosen != omitted && (c.Doubtful() && c.Chosen == c.Proposed || c.Values == "" || c.NeedsCentury || c.Unknown || c.misfits() || c.AsText != nil)
+	return c.Chosen != omitted && (c.Doubtful() && c.Chosen == c.Proposed || c.Values == "" || c.NeedsCentury || c.misfits())
 }
 
 // TypeName returns the column's type in the table as people write it.
@@ -128,7 +161,6 @@ func (r *review) addFinal(c *reviewedColumn) {
 	c.NeedsCentury = slices.ContainsFunc(r.Final.Columns, func(final sheet.Column) bool { return final.Name == c.Name && final.NeedsCentury })
 	for _, n := range r.Final.Notes {
 		c.HasShortYears = c.HasShortYears || n.Column == c.Name && n.Kind == "century"
-		c.StaysText = c.StaysText || n.Column == c.Name && n.Kind == "text-column"
 	}
 
 	c.Declared = strings.ToLower(r.options.Types[strings.ToLower(c.Name)])

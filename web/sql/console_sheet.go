@@ -52,12 +52,10 @@ func Remark(n sheet.Note) web.Phrase {
 		return web.NewPhrase(key, n.Line, strconv.Quote(n.Shown), n.Stored)
 	case "zone":
 		return web.NewPhrase(key, n.Line, strconv.Quote(n.Shown), cmp.Or(n.Stored, "UTC"))
-	case "units", "iso-time", "text", "text-column", "code", "json-string", "no-header":
+	case "units", "iso-time", "code":
 		return web.NewPhrase(key, n.Line, strconv.Quote(n.Shown))
 	case "hidden-rows":
 		return web.NewPhrase(key, n.Count, n.Line)
-	case "header":
-		return web.NewPhrase(key, n.Line)
 	}
 	return web.NewPhrase(key)
 }
@@ -65,38 +63,72 @@ func Remark(n sheet.Note) web.Phrase {
 // errReview ends an import that waits for its layout to be confirmed.
 var errReview = errors.New("the layout is not confirmed")
 
-// The field list has listPrefix and a key, or wholeFile for one row. Without it, a review proposes a list.
-const listPrefix, wholeFile = "key:", "none"
-
-// optionsOf returns how a form asks to read its file.
-func optionsOf(form url.Values, f File) sheet.Options {
-	o := sheet.Options{Types: map[string]string{}}
+// optionsOf returns how a form asks to read its file. The fields have the names and values of the command's flags.
+// Those of a review's columns are numbered instead.
+func optionsOf(form url.Values, f File) (sheet.Options, error) {
+	o := sheet.Options{Types: map[string]string{}, Columns: map[string]sheet.Reading{}}
 	o.Charset = form.Get("charset")
 	o.Separator = form.Get("separator")
-	o.HeaderLine, _ = strconv.Atoi(form.Get("header")) // 0 means detect
-	o.NoHeader = form.Has("no-header")
+	o.HeaderLine, _ = strconv.Atoi(cmp.Or(form.Get("header"), form.Get("header-line"))) // 0 means detect
+	o.NoHeader = isOn(form, "no-header")
 	o.Sheet = form.Get("sheet")
 	o.Lossless = f.Lossless
 	o.JSON = f.Format == "json"
 	o.Zone = zoneOf(form)
-	if list := form.Get("list"); o.JSON && list != wholeFile {
-		o.List = strings.TrimPrefix(list, listPrefix)
-		o.FindList = form.Has("review")
+	if o.JSON {
+		o.List = form.Get("list")
 	}
 
-	o.KeepAllRows = form.Has("keep-all-rows")
-	o.SkipTotals = form.Has("skip-totals")
-	o.PadRows = form.Has("pad-rows")
+	o.KeepAllRows = isOn(form, "keep-all-rows")
+	o.SkipTotals = isOn(form, "skip-totals")
+	o.PadRows = isOn(form, "pad-rows")
 	if null := form.Get("null"); null != "" {
 		o.Nulls = []string{null}
 	}
 
-	o.AsConsole = form.Has("review")
-	o.AllTypes = o.AsConsole || form.Has("all-types")
-	o.SkipInvalid = o.AsConsole || form.Has("skip-invalid") // a review lists them
-	o.AsStored = slices.Sorted(maps.Keys(byColumn(form, "values-")))
-	o.Widen = byColumn(form, "widen-")
-	return o
+	if form.Has("review") { // it asks about each column, and adds the answers later
+		o.AsShown = true
+		o.AsStored = slices.Sorted(maps.Keys(byColumn(form, "values-")))
+		o.Widen = byColumn(form, "widen-")
+		return o, nil
+	}
+
+	o.SkipInvalid = isOn(form, "skip-invalid")
+	o.Omit = form["omit"]
+	o.Widen = byName(form["widen"])
+	o.Centuries = byName(form["century"])
+	for name, reading := range byName(form["column"]) {
+		o.Columns[name] = sheet.Reading(reading)
+	}
+
+	for _, name := range sheet.Switches {
+		if !form.Has(name) {
+			continue
+		}
+		if err := o.Choose(name, isOn(form, name)); err != nil {
+			return o, errUnreadable(fmt.Errorf(`%w; the field "column=NAME=text" keeps a column as text`, err))
+		}
+	}
+	return o, nil
+}
+
+// isOn reports whether a form has a switch, with any value but false or 0.
+func isOn(form url.Values, name string) bool {
+	return form.Has(name) && form.Get(name) != "false" && form.Get(name) != "0"
+}
+
+// byName returns values of the form NAME=ANSWER by their names. An answer alone has the name "".
+func byName(values []string) map[string]string {
+	answers := map[string]string{}
+	for _, v := range values {
+		at := strings.LastIndexByte(v, '=')
+		answers[v[:max(at, 0)]] = v[at+1:]
+	}
+	return answers
+}
+
+func errUnreadable(cause error) error {
+	return &storage.Error{Op: "read the file", Kind: storage.KindInvalid, Err: cause}
 }
 
 // zoneOf returns the time zone of a form for files, or "" for UTC.
@@ -112,7 +144,10 @@ func zoneOf(form url.Values) string {
 func (p *filesPage) layout(
 	ctx context.Context, s storage.SQLSession, f File,
 ) (*sheet.Layout, error) {
-	o := optionsOf(p.Form, f)
+	o, err := optionsOf(p.Form, f)
+	if err != nil {
+		return nil, err
+	}
 	csvtype.SetDialect(&o, dialect.Translates(s))
 	if err := question.CheckZone(o.Zone); err != nil {
 		return nil, err
@@ -124,16 +159,17 @@ func (p *filesPage) layout(
 	}
 
 	p.Table = dialect.StoredTable(f.Table, named)
-	types := storage.SQLStatement{SQL: "SELECT name, type FROM pragma_table_info($1)",
-		Args: []storage.SQLValue{p.Table}}
+	types := storage.SQLStatement{SQL: csvtype.ColumnsQuery("$1"), Args: []storage.SQLValue{p.Table}}
 	rows, err := s.Inspect(ctx, types)
 	if err != nil {
 		return nil, err
 	}
 	for _, row := range rows {
-		csvtype.AddColumn(&o, text(row[0]), text(row[1]))
+		csvtype.AddColumn(&o, text(row[0]), text(row[1]), text(row[2]))
 	}
-	maps.DeleteFunc(o.Widen, func(name, _ string) bool { return o.Types[strings.ToLower(name)] == "" }) // it is another table now
+	if p.Form.Has("review") { // it may be of another table now
+		maps.DeleteFunc(o.Widen, func(name, _ string) bool { return o.Types[strings.ToLower(name)] == "" })
+	}
 
 	l, err := inspect(ctx, f.Path, o)
 	if choice, several := errors.AsType[*xlsx.ChoiceError](err); several && p.Form.Has("review") {
@@ -145,10 +181,8 @@ func (p *filesPage) layout(
 	}
 
 	if !p.Form.Has("review") { // a program has sent the file
-		if !dialect.Translates(s) && !o.AllTypes && l.Sheet == "" && !l.JSON {
-			csvtype.KeepISODatesAsText(l)
-		}
-		return l, nil
+		fitToDialect(l, s)
+		return l, l.Err()
 	}
 
 	return p.confirm(ctx, s, f.Path, l, o)
@@ -157,8 +191,8 @@ func (p *filesPage) layout(
 // confirm returns the layout with the answers of the form, or errReview if the form does not answer this review.
 func (p *filesPage) confirm(ctx context.Context, s storage.SQLSession, path string, l *sheet.Layout, o sheet.Options) (_ *sheet.Layout, err error) {
 	r := &review{Layout: l, Final: new(*l), Token: layoutToken(l), Table: p.Table, form: p.Form, options: o}
-	r.confirmed = confirms(ctx, p.Form.Get("confirmed"), l, path, o)
 	r.IsRepeated = p.Form.Get("shape") == r.Shape()
+	r.confirmed = r.confirms(ctx, path)
 	if err := r.countExisting(ctx, s); err != nil {
 		return nil, err
 	}
@@ -166,6 +200,7 @@ func (p *filesPage) confirm(ctx context.Context, s storage.SQLSession, path stri
 	p.Table = r.Table
 
 	fitToDialect(l, s)
+	r.asked = l.Questions()
 	if o, changed := r.answeredOptions(); changed {
 		if r.Final, err = inspect(ctx, path, o); err != nil {
 			return nil, err
@@ -173,6 +208,7 @@ func (p *filesPage) confirm(ctx context.Context, s storage.SQLSession, path stri
 		fitToDialect(r.Final, s)
 	}
 	r.Final.SkipInvalid = p.Form.Has("skip-invalid")
+	r.Open = r.Final.Questions()
 
 	if p.Form.Has("preview") || !r.confirmed || !r.answered() {
 		return nil, errReview
@@ -190,19 +226,21 @@ func layoutToken(l *sheet.Layout) string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, *l)))
 }
 
-// confirms reports whether a token is from a review of the layout l. The review itself asks about totals,
-// so it may have shown the file with the other answer.
-func confirms(ctx context.Context, token string, l *sheet.Layout, path string, o sheet.Options) bool {
-	switch token {
-	case "":
-		return false
-	case layoutToken(l):
+// confirms reports whether the form is from a review of the same layout. The review itself asks about totals and
+// lists, so it may have shown the same columns before that answer.
+func (r *review) confirms(ctx context.Context, path string) bool {
+	token, o := r.form.Get("confirmed"), r.options
+	if token == r.Token {
 		return true
 	}
+	if token == "" || !r.IsRepeated || !o.SkipTotals && !o.KeepAllRows && o.List == "" {
+		return false
+	}
 
-	o.SkipTotals = !o.SkipTotals
+	o.SkipTotals, o.KeepAllRows, o.List = false, false, ""
 	shown, err := inspect(ctx, path, o)
-	return err == nil && token == layoutToken(shown)
+	return err == nil && token == layoutToken(shown) && slices.EqualFunc(shown.Columns, r.Columns,
+		func(a, b sheet.Column) bool { return a.Reading == b.Reading })
 }
 
 // inspect detects the layout of an uploaded CSV file or workbook. When ctx ends, it closes the file to
@@ -217,7 +255,7 @@ func inspect(ctx context.Context, path string, o sheet.Options) (*sheet.Layout, 
 
 	l, err := sheet.Inspect(file, o)
 	if err != nil {
-		return nil, &storage.Error{Op: "read the file", Kind: storage.KindInvalid, Err: err}
+		return nil, errUnreadable(err)
 	}
 	return l, nil
 }

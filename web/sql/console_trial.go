@@ -9,10 +9,8 @@ import (
 	"trivet/format/sheet"
 	"trivet/internal/storage/csvtype"
 	"trivet/internal/storage/importtrial"
-	"trivet/internal/web/importwarning"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
-	"trivet/web"
 )
 
 // try adds the result of a trial to a review that has no open question.
@@ -23,7 +21,6 @@ func (c *Console) try(ctx context.Context, session storage.SQLSession, p *filesP
 			return err
 		}
 	}
-	r.asText = importwarning.Columns(r.Final, r.Trial)
 
 	if p.May != "own" {
 		return nil
@@ -86,17 +83,7 @@ func (r *review) addFindings(c *reviewedColumn) {
 			c.Change = &change
 		}
 	}
-	c.Unknown = slices.Contains(r.Trial.Unknown, c.Name)
 	c.Refused = slices.ContainsFunc(r.Trial.First, func(row importtrial.Refusal) bool { return strings.EqualFold(row.Column, c.Name) })
-}
-
-// addAsText adds the warning about a column that is stored as text, unless the page still asks how to read it.
-func (r *review) addAsText(c *reviewedColumn) {
-	for _, t := range r.asText {
-		if t.Column == c.Name && c.Chosen != "" {
-			c.AsText = []web.Phrase{importwarning.Consequence(t), importwarning.Cure(t)}
-		}
-	}
 }
 
 // findWidenings finds the wider types of the table's columns that do not take the file's values as they are.
@@ -120,5 +107,5 @@ func (r *review) findWidenings(ctx context.Context, s storage.SQLSession) error 
 
 // misfits reports whether the table would change or refuse values of the column, or hold its numbers as text.
 func (c reviewedColumn) misfits() bool {
-	return c.Change != nil || c.Refused || c.StaysText || c.Reason == sheet.Mixed
+	return c.Change != nil || c.Refused || c.Stops != nil || c.Reason == sheet.Mixed
 }

@@ -2,7 +2,7 @@ package csvtype
 
 import "trivet/format/sheet"
 
-// OffersChoice reports whether a note is about cells that [sheet.Dialect].AsShown reads differently.
+// OffersChoice reports whether a note is about cells that a workbook shows otherwise than it stores.
 func OffersChoice(n sheet.Note) bool {
-	return n.Kind == "format" || n.Kind == "merged" || n.Kind == "merged-number" || n.Kind == "header"
+	return n.Kind == "format" || n.Kind == "merged" || n.Kind == "merged-number"
 }

@@ -1,3 +1,4 @@
+// Package csvtype fits the reading of an imported file to its table and its dialect.
 package csvtype
 
 import (
@@ -15,10 +16,15 @@ func SetDialect(o *sheet.Options, postgreSQL bool) {
 	o.TextTimes = !postgreSQL
 }
 
-// AddColumn adds the next column of the target table, as SQLite's table_info lists it.
-func AddColumn(o *sheet.Options, name, declared string) {
+// ColumnsQuery returns the query that lists a table's columns for [AddColumn]. table is a literal or a parameter.
+func ColumnsQuery(table string) string {
+	return "SELECT name, type, CAST(hidden AS TEXT) FROM pragma_table_xinfo(" + table + ")"
+}
+
+// AddColumn adds the next column of the target table. A generated column is hidden, and takes no value of the file.
+func AddColumn(o *sheet.Options, name, declared, hidden string) {
 	o.Types[strings.ToLower(name)] = dialect.TypeName(declared)
-	if !strings.HasPrefix(name, schema.DroppedPrefix) {
+	if hidden == "0" && !strings.HasPrefix(name, schema.DroppedPrefix) {
 		o.TableColumns = append(o.TableColumns, name)
 	}
 }
