@@ -24,7 +24,8 @@ type importer struct {
 	service *Service
 	ctx     context.Context
 	into    Collection
-	keep    bool // do not replace existing objects
+	user    *User // whose record of imports counts; nil for a restore or a subscription
+	keep    bool  // do not replace existing objects
 
 	batch []pendingObject
 	bytes int
@@ -40,6 +41,13 @@ type pendingObject struct {
 
 func (s *Service) newImporter(ctx context.Context, into Collection, r *Imported) *importer {
 	return &importer{Imported: r, service: s, ctx: ctx, into: into, uids: r.seen(into.ID)}
+}
+
+// newImporter returns an importer that follows the rule for repeated imports.
+func (u *User) newImporter(ctx context.Context, into Collection, r *Imported) *importer {
+	in := u.service.newImporter(ctx, into, r)
+	in.user = u
+	return in
 }
 
 // add queues one object. what names it in problem reports.
@@ -68,10 +76,12 @@ func (in *importer) add(what string, data []byte) error {
 
 func (in *importer) flush() error {
 	var counted Imported
+	var versions []Object // those of the file, and what they were merged into
 	err := in.service.transact(in.ctx, func(t *transaction) error {
-		counted = *in.Imported
+		counted, versions = *in.Imported, nil
 		for _, o := range in.batch {
-			old, err := t.store.Find(t.ctx, in.into.ID, Query{UID: o.UID, Data: true})
+			old, err := in.find(t, o.Object)
+			skipped := counted.Skipped
 			switch {
 			case err != nil:
 				return err
@@ -84,20 +94,31 @@ func (in *importer) flush() error {
 				counted.count(&counted.Added)
 				in.added[placedUID{in.into.ID, strings.Clone(o.UID)}] = true
 				t.add(newSlot(in.into), o.Data, o.Summary, false)
-			case in.into.Conceals(old):
+			case old.in.Conceals(old.Object):
 				counted.Skip(o.what, "a private event has the same UID")
-			case in.keep || in.same(old, o.Object):
+			case in.keep || in.same(old.Object, o.Object):
 				counted.count(&counted.Unchanged)
 			default:
-				in.update(t, &counted, old, o)
+				if err := in.update(t, &counted, old, o); err != nil {
+					return err
+				}
+			}
+			if counted.Skipped == skipped {
+				versions = append(versions, o.Object)
+			}
+		}
+		for _, put := range t.change.Puts {
+			if put.Expected != "" {
+				versions = append(versions, Object{Summary: put.Summary, Data: put.Data})
 			}
 		}
 		return nil
 	})
-	if err == nil {
-		*in.Imported, in.batch, in.bytes = counted, nil, 0
+	if err != nil {
+		return err
 	}
-	return err
+	*in.Imported, in.batch, in.bytes = counted, nil, 0
+	return in.record(versions)
 }
 
 func (in *importer) same(a, b Object) bool {
@@ -106,49 +127,50 @@ func (in *importer) same(a, b Object) bool {
 }
 
 // update applies an imported object to the stored object with its UID, and counts the outcome.
-func (in *importer) update(t *transaction, counted *Imported, old Object, o pendingObject) {
-	var losses []string
+func (in *importer) update(t *transaction, counted *Imported, old placed, o pendingObject) error {
+	reason, err := in.whyKeep(old.Object, o.Object)
+	if err != nil {
+		return err
+	}
+
+	lost := 0
 	isWhole := true // both have a master, so one replaces the other
 	if in.into.Kind != collection.Cards && !in.into.Subscribed {
-		stored, imported := Parsed(old), Parsed(o.Object)
+		stored, imported := Parsed(old.Object), Parsed(o.Object)
 		isWhole = stored.Master().Exists() && imported.Master().Exists()
-		o.Data, losses = merge(stored, imported, o.Data)
+		o.Data, lost = merge(stored, imported, o.Data)
 	}
+
 	switch {
-	case in.same(old, o.Object):
+	case in.same(old.Object, o.Object):
 		counted.count(&counted.Unchanged)
 	case o.repeated && isWhole:
 		counted.Skip(o.what, "an earlier item has the same UID")
+	case reason != "":
+		counted.count(&counted.Unchanged)
+		counted.Note(o.what, reason)
 	default:
-		if err := t.put(placed{old, in.into}, o.Data, in.into.Subscribed); err != nil {
+		if err := t.put(old, o.Data, in.into.Subscribed); err != nil {
 			counted.Skip(o.what, err.Error())
-			return
+			return nil
 		}
 		counted.count(&counted.Updated)
-		for _, loss := range losses {
-			counted.warn(o.what, loss+"; the history has the previous state")
+		if lost > 0 {
+			counted.mention(o.what, fmt.Sprintf("it lacks %d of the stored event's changed instances; "+
+				"the history has the previous state", lost))
 		}
 	}
+	return nil
 }
 
-// merge returns the data that replaces a stored event, and descriptions of what is lost. The
+// merge returns the data that replaces a stored event, and how many changed instances that drops. The
 // imported bytes are unchanged unless something is added to them.
-func merge(stored, imported *calendar.Calendar, data []byte) (_ []byte, losses []string) {
-	has := stored.Index()
-	if slices.ContainsFunc(imported.EventsFor(stored), func(e calendar.Event) bool {
-		return has[e.ID].Exists() && e.Sequence() < has[e.ID].Sequence()
-	}) {
-		losses = append(losses, "it replaces a later revision")
-	}
+func merge(stored, imported *calendar.Calendar, data []byte) (_ []byte, lost int) {
 	merged, lost := calendar.Merge(stored, imported)
-	if lost > 0 {
-		losses = append(losses,
-			fmt.Sprintf("it lacks %d of the stored event's changed instances", lost))
-	}
 	if !imported.Master().Exists() || len(merged.Children) > len(imported.Children) {
 		data = merged.Bytes()
 	}
-	return data, losses
+	return data, lost
 }
 
 func (in *importer) addAll(objects []Object) error {
@@ -176,7 +198,7 @@ func (u *User) ImportObjects(ctx context.Context, id int64, objects []Object, r 
 			return err
 		}
 	}
-	return u.service.newImporter(ctx, c, r).addAll(objects)
+	return u.newImporter(ctx, c, r).addAll(objects)
 }
 
 // Restore adds the objects from a backup that a collection lacks, recreating the collection if it

@@ -25,6 +25,9 @@ type item struct {
 func (f *fileImport) importCalendar(file *calendar.Calendar) error {
 	single := len(eventsOf(file)) == 1
 	items := f.objectsOf(file)
+	if f.trial {
+		return nil
+	}
 	if method := file.Method(); slices.Contains(answerMethods, method) {
 		for _, it := range items {
 			f.Skip(nameOf(it.Main().Component),
@@ -36,7 +39,7 @@ func (f *fileImport) importCalendar(file *calendar.Calendar) error {
 	if err != nil {
 		return err
 	}
-	return f.user.service.newImporter(f.ctx, into, &f.Imported).addByKind(f.user, items)
+	return f.user.newImporter(f.ctx, into, &f.Imported).addByKind(f.user, items)
 }
 
 // addByKind saves each item in a collection of its kind.
@@ -62,7 +65,7 @@ func (in *importer) addByKind(u *User, objects []item) error {
 		}
 		in.Note(other.Name(),
 			fmt.Sprintf("%d of the items were imported here instead", len(byKind[kind])))
-		if err := u.service.newImporter(in.ctx, other, in.Imported).addObjects(byKind[kind]); err != nil {
+		if err := u.newImporter(in.ctx, other, in.Imported).addObjects(byKind[kind]); err != nil {
 			return err
 		}
 	}
@@ -129,7 +132,7 @@ func (r *Imported) objectsOf(file *calendar.Calendar) (objects []item) {
 	for _, object := range file.Split() {
 		main := object.Main()
 		if n := len(before[main.Text("UID")]) - len(eventsOf(object)); n > 0 {
-			r.warn(nameOf(main.Component), fmt.Sprintf("the file repeats %d of its changed "+
+			r.mention(nameOf(main.Component), fmt.Sprintf("the file repeats %d of its changed "+
 				"instances; the latest revision of each was taken", n))
 		}
 		r.reportGuesses(object)
@@ -155,7 +158,7 @@ func (r *Imported) reportDamage(file *calendar.Calendar) {
 		case file.Kind:
 			r.warn("the file", "END:VCALENDAR is missing, so it may be cut off")
 		default:
-			r.warn(d.Kind, "its END is missing, so it was left out")
+			r.warn(d.Kind, "its END is missing, so it is left out")
 		}
 	}
 	for _, line := range file.Unread[nil] {
@@ -170,7 +173,7 @@ func (r *Imported) reportDamage(file *calendar.Calendar) {
 			for _, part := range append([]*contentline.Component{c}, c.Children...) {
 				for _, line := range file.Unread[part] {
 					r.warn(nameOf(c),
-						fmt.Sprintf("the line %.40q cannot be read, and was left out", line))
+						fmt.Sprintf("the line %.40q cannot be read, so it is left out", line))
 				}
 			}
 		default:

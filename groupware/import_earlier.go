@@ -113,7 +113,7 @@ func (f *fileImport) claimItems(name string, items []item) (rest []item, _ error
 	if err != nil || named.ID == f.into.ID {
 		return items, err
 	}
-	in := f.user.service.newImporter(f.ctx, f.into, &f.Imported)
+	in := f.user.newImporter(f.ctx, f.into, &f.Imported)
 	for _, it := range items {
 		if err := in.restoreUID(it); err != nil {
 			return nil, err
@@ -143,7 +143,7 @@ func (u *User) ImportMerged(
 	if err != nil || into.ID == 0 || into.ID == named.ID {
 		return objects, err
 	}
-	in := u.service.newImporter(ctx, into, r)
+	in := u.newImporter(ctx, into, r)
 	for _, o := range objects {
 		sum, _ := u.service.summarize(into, o.Data) // importing the object reports its problem
 		claimed, err := in.claim(named, sum.UID, o.Name, o.Data)

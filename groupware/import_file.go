@@ -1,18 +1,19 @@
 package groupware
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"trivet/format/calendar"
 	"trivet/format/contacts"
 	"trivet/format/textfile"
+	"trivet/internal/base/xlsx"
 	"trivet/storage"
 	"trivet/storage/collection"
 )
@@ -25,7 +26,8 @@ const MaxFile = 64 << 20
 const importTimeout = 15 * time.Minute
 
 // Import imports iCalendar, vCard, contacts in CSV or a workbook, or a ZIP archive of such files. An object
-// updates the stored object with its UID; broken objects are skipped. Tasks among events go to the
+// updates an older one with its UID; broken objects are skipped. If an object would lose data, nothing is imported.
+// Tasks among events go to the
 // default task list, and events among tasks to the default calendar. No invitations are sent.
 // The charset is for a file that is not UTF-8; see [textfile].
 func (u *User) Import(ctx context.Context, id int64, file io.Reader, charset string) (Imported, error) {
@@ -38,6 +40,13 @@ func (u *User) ImportByName(ctx context.Context, id int64, file io.Reader, chars
 	return u.importInto(ctx, id, file, charset, &Names{})
 }
 
+// Partial returns the user with imports that, if on is set, also take objects which lose data.
+func (u *User) Partial(on bool) *User {
+	changed := *u
+	changed.partial = on
+	return &changed
+}
+
 // fileImport is the import of one file or archive.
 type fileImport struct {
 	Imported
@@ -46,6 +55,7 @@ type fileImport struct {
 	into    Collection
 	names   *Names // nil: all calendars of an archive go into one
 	charset string
+	trial   bool   // only collect the problems
 	member  string // the file of the archive that is being read
 	// namesakes numbers the different cards that have no UID and the same fingerprint.
 	namesakes map[string]map[string]int
@@ -57,7 +67,7 @@ type unreadableError struct{ error }
 func (e unreadableError) Unwrap() error { return e.error }
 
 func (u *User) importInto(
-	ctx context.Context, id int64, file io.Reader, charset string, names *Names,
+	ctx context.Context, id int64, stream io.Reader, charset string, names *Names,
 ) (Imported, error) {
 	ctx, cancel := context.WithTimeout(ctx, importTimeout)
 	defer cancel()
@@ -65,18 +75,68 @@ func (u *User) importInto(
 	if err != nil {
 		return Imported{}, err
 	}
-	f := &fileImport{ctx: ctx, user: u, into: c, names: names, charset: charset,
-		namesakes: map[string]map[string]int{}}
-	buffered := bufio.NewReader(file)
-	if head, _ := buffered.Peek(4); string(head) == "PK\x03\x04" {
-		err = f.importArchive(buffered)
-	} else {
-		err = f.importFile(buffered)
+
+	limit, disk := int64(MaxFile+1), u.service.cfg.Store.SQLEngine().Disk
+	if c.Kind == collection.Cards {
+		limit = max(MaxFile, disk.Available()/2)
+	}
+	file, done, err := textfile.Seekable(http.MaxBytesReader(nil, io.NopCloser(stream), limit), disk.Dir)
+	if _, large := errors.AsType[*http.MaxBytesError](err); large {
+		return Imported{}, errTooLarge(limit)
+	}
+	if err != nil {
+		return Imported{}, err
+	}
+	defer done()
+
+	f := fileImport{ctx: ctx, user: u, into: c, names: names, charset: charset}
+	if !u.partial {
+		err = f.refuseLosses(file)
+	}
+	if err == nil {
+		err = f.read(file)
 	}
 	if _, known := errors.AsType[*storage.Error](err); err != nil && !known {
 		err = refuse(storage.KindInvalid, err, "")
 	}
 	return f.Imported, err
+}
+
+// maxLosses limits the losses that a refusal names.
+const maxLosses = 20
+
+// refuseLosses reads the file without storing anything, and fails if an object would lose data.
+func (f fileImport) refuseLosses(file io.ReadSeeker) error {
+	f.trial = true
+	if err := f.read(file); err != nil || f.losses == nil {
+		return err
+	}
+
+	named := strings.Join(f.losses[:min(len(f.losses), maxLosses)], "; ")
+	if more := len(f.losses) - maxLosses; more > 0 {
+		named += fmt.Sprintf("; and %d more", more)
+	}
+	return invalid("nothing was imported, because data would be lost: " + named +
+		`. Correct the file, or accept that with --partial (on the page: "Import even if details are lost")`)
+}
+
+// read imports a file or an archive from its beginning.
+func (f *fileImport) read(file io.ReadSeeker) error {
+	f.namesakes = map[string]map[string]int{}
+	head := make([]byte, len(xlsx.Signature))
+	_, err := file.Seek(0, io.SeekStart)
+	if err == nil {
+		_, _ = io.ReadFull(file, head) // a shorter file is no archive
+		_, err = file.Seek(0, io.SeekStart)
+	}
+
+	switch {
+	case err != nil:
+		return err
+	case string(head) == xlsx.Signature:
+		return f.importArchive(file)
+	}
+	return f.importFile(file)
 }
 
 func errTooLarge(limit int64) error {
@@ -91,10 +151,10 @@ func readAtMost(r io.Reader, limit int64) ([]byte, error) {
 	return data, err
 }
 
-func (f *fileImport) importFile(file io.Reader) error {
+func (f *fileImport) importFile(file io.ReadSeeker) error {
 	s := f.user.service
 	if f.into.Kind == collection.Cards {
-		return f.importCards(s.newImporter(f.ctx, f.into, &f.Imported), file)
+		return f.importCards(f.user.newImporter(f.ctx, f.into, &f.Imported), file)
 	}
 	data, err := readAtMost(file, MaxFile)
 	if err != nil {
@@ -111,16 +171,9 @@ func (f *fileImport) importFile(file io.Reader) error {
 	return f.importCalendar(c)
 }
 
-func (f *fileImport) importCards(in *importer, stream io.Reader) error {
-	disk := f.user.service.cfg.Store.SQLEngine().Disk
-	file, done, err := textfile.Seekable(http.MaxBytesReader(nil, io.NopCloser(stream), max(MaxFile, disk.Available()/2)), disk.Dir)
-	if err != nil {
-		return err
-	}
-	defer done()
-
+func (f *fileImport) importCards(in *importer, file io.ReadSeeker) error {
 	var saveErr error
-	err = contacts.Read(file, f.charset, func(c contacts.Card) error {
+	err := contacts.Read(file, f.charset, func(c contacts.Card) error {
 		saveErr = f.addCard(in, c)
 		return saveErr
 	})
@@ -151,10 +204,17 @@ func (f *fileImport) addCard(in *importer, c contacts.Card) error {
 		c.Shortened = true
 	}
 	if c.Shortened {
-		in.warn(what, "a photo or another property is too large, and was left out")
+		in.warn(what, "a photo or another property is too large, so it is left out")
 	}
 	for _, omission := range c.Omissions {
-		in.warn(what, omission)
+		if c.Flawed {
+			in.warn(what, omission)
+		} else {
+			in.mention(what, omission)
+		}
+	}
+	if f.trial {
+		return f.ctx.Err()
 	}
 	return in.add(what, c.Bytes())
 }

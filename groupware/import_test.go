@@ -38,7 +38,7 @@ func zipOf(f *fixture, namesAndTexts ...string) string {
 // imports checks the counts of an import, given as "added updated unchanged skipped failed".
 func (f *fixture) imports(id int64, file, want string) Imported {
 	f.T.Helper()
-	r, err := f.ann.ImportByName(f.ctx, id, strings.NewReader(file), "")
+	r, err := f.ann.Partial(true).ImportByName(f.ctx, id, strings.NewReader(file), "")
 	got := fmt.Sprint(r.Added, r.Updated, r.Unchanged, r.Skipped, r.Failed)
 	if err != nil || got != want || r.Found != r.Saved()+r.Unchanged+r.Skipped {
 		f.T.Fatalf("%+v, %v; want %s", r, err, want)

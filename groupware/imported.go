@@ -21,6 +21,7 @@ type Imported struct {
 	Notes []string `json:"notes"`
 
 	firstFailure string
+	losses       []string                  // those of Problems that say what an imported item loses
 	uids         map[int64]map[string]bool // UIDs seen so far, by collection
 	added        map[placedUID]bool        // the objects that this import has created
 }
@@ -48,11 +49,19 @@ func (r *Imported) Note(what, decision string) { r.Notes = list(r.Notes, describ
 // omit counts an item that is skipped deliberately.
 func (r *Imported) omit(what, reason string) {
 	r.count(&r.Skipped)
-	r.warn(what, reason)
+	r.mention(what, reason)
 }
 
-// warn records data that an imported item lost.
-func (r *Imported) warn(what, loss string) { r.Problems = list(r.Problems, describe(what, loss)) }
+// warn records data that an imported item loses. That stops the import of a file, unless it is [User.Partial].
+func (r *Imported) warn(what, loss string) {
+	r.mention(what, loss)
+	r.losses = list(r.losses, describe(what, loss))
+}
+
+// mention records a problem that leaves no item wrong.
+func (r *Imported) mention(what, problem string) {
+	r.Problems = list(r.Problems, describe(what, problem))
+}
 
 // count increments Found and the given outcome counter of r.
 func (r *Imported) count(outcome *int) {

@@ -65,14 +65,17 @@ type User struct {
 	audit   func(by, operation, owner string, err error)
 	// onBehalf gives full access to a collection that the account holds only for its readers.
 	onBehalf bool
+	partial  bool // see [User.Partial]
 }
 
 // For returns the service for an authenticated account.
-func (s *Service) For(a storage.Account) *User { return &User{a, s, s.store, s.cfg.Audit, false} }
+func (s *Service) For(a storage.Account) *User {
+	return &User{a, s, s.store, s.cfg.Audit, false, false}
+}
 
 // OnBehalfOf is like [Service.For] but does not audit. It is for callers, such as operator
 // commands, that write their own audit entry.
-func (s *Service) OnBehalfOf(a storage.Account) *User { return &User{a, s, s.store, nil, true} }
+func (s *Service) OnBehalfOf(a storage.Account) *User { return &User{a, s, s.store, nil, true, false} }
 
 func (u *User) audited(operation string, c Collection, err error) error {
 	subject := "calendar."

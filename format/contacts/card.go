@@ -28,6 +28,8 @@ type Card struct {
 	// Omissions describes, in English, data in the file that was dropped or has no field of its
 	// own.
 	Omissions []string
+	// Flawed says that some of them are more than a column that is kept in the note.
+	Flawed bool
 
 	identity *Card // for a CSV row, the properties used by Fingerprint
 }
@@ -36,6 +38,11 @@ type Card struct {
 const maxOmissions = 50
 
 func (c *Card) omit(what string) {
+	c.Flawed = true
+	c.remark(what)
+}
+
+func (c *Card) remark(what string) {
 	if len(c.Omissions) < maxOmissions {
 		c.Omissions = append(c.Omissions, what)
 	} else {

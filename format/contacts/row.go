@@ -60,7 +60,7 @@ func (t *table) cardOf(cells []string, line int) Card {
 		r.card.omit("the row has more cells than the header, and those were left out")
 	}
 	if t.Hidden() {
-		r.card.omit("the sheet hides this row, but it was imported")
+		r.card.omit("the sheet hides this row, but it counts")
 	}
 	r.finish()
 	r.card.identity = t.identityOf(known)
@@ -195,7 +195,7 @@ func (r *row) addOther(c column, cell string) {
 		r.notes = append(r.notes, strings.TrimPrefix(name+": "+cell, ": "))
 		if !r.noted[c.heading] {
 			r.noted[c.heading] = true
-			r.card.omit(fmt.Sprintf("a card has no field for column %.40q, so it is kept in the "+
+			r.card.remark(fmt.Sprintf("a card has no field for column %.40q, so it is kept in the "+
 				"note, here and in later cards", c.heading))
 		}
 	}

@@ -28,6 +28,8 @@ type Request struct {
 	Version    int64             `json:"version,omitempty"`
 	// Charset is that of an imported file that is not UTF-8.
 	Charset string `json:"charset,omitempty"`
+	// Partial imports a file even if some of its items lose data.
+	Partial bool `json:"partial,omitempty"`
 	// Invitations makes the calendar receive the account's invitations.
 	Invitations bool `json:"invitations,omitempty"`
 	// Silent removes a calendar without cancelling or declining its meetings.

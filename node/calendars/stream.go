@@ -64,9 +64,9 @@ func (c call) importFile(_ http.ResponseWriter, file io.Reader) (any, error) {
 		return nil, err
 	}
 	if c.Name == "" {
-		return sayProgress(c.user.ImportByName(c.ctx, id, file, c.Charset))
+		return sayProgress(c.user.Partial(c.Partial).ImportByName(c.ctx, id, file, c.Charset))
 	}
-	return sayProgress(c.user.Import(c.ctx, id, file, c.Charset))
+	return sayProgress(c.user.Partial(c.Partial).Import(c.ctx, id, file, c.Charset))
 }
 
 func (c call) exportFile(w http.ResponseWriter, _ io.Reader) (any, error) {

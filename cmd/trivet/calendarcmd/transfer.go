@@ -19,11 +19,12 @@ import (
 
 func (c commands) importCommand() *cobra.Command {
 	var into, user, charset string
+	var partial bool
 	cmd := c.command("import ADDRESS SOURCE",
 		"Import a file, or from the URL of another server with its password on standard input", 2,
 		func(cmd *cobra.Command, in calendars.Request, args []string) error {
 			in.Name, in.Source.User = into, cmp.Or(user, in.Address)
-			in.Charset = charset
+			in.Charset, in.Partial = charset, partial
 			bring := c.importFile
 			if strings.HasPrefix(args[1], "https://") || strings.HasPrefix(args[1], "http://") {
 				bring = c.pull
@@ -37,6 +38,7 @@ func (c commands) importCommand() *cobra.Command {
 	cmd.Flags().StringVar(&into, "into", "",
 		"name of "+c.noun+" for a file; empty: the default one, or those that a ZIP file names")
 	cmd.Flags().StringVar(&charset, "charset", "", "for a file that is not UTF-8: such as windows-1252")
+	cmd.Flags().BoolVar(&partial, "partial", false, "import a file even if items lose data, such as an unreadable line or an unknown time zone")
 	cmd.Flags().StringVar(&user, "user", "",
 		"user name at the server; empty: the account's address")
 	return cmd
