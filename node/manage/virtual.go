@@ -6,15 +6,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"trivet/format/textfile"
 	"trivet/internal/base/textutil"
 	"trivet/internal/feature/correction"
 	"trivet/internal/feature/correction/state"
+	"trivet/internal/feature/imported"
 	mailpart "trivet/internal/mail/part"
 	"trivet/internal/mail/virtual"
 	"trivet/node/control"
@@ -71,7 +70,6 @@ type virtualImport struct {
 	aliases  map[string][]string
 	forwards map[string]storage.Forward
 	waiting  map[string]*virtualEntry // the aliases that are still to be made
-	created  map[string]time.Time     // by the address of an account, alias or group
 }
 
 // importAliases takes over each entry that it can, and names the others. It replaces nothing that was chosen here.
@@ -143,10 +141,6 @@ func (v *virtualImport) load(ctx context.Context) error {
 	v.groups = indexBy(groups, func(g storage.Group) (string, bool) { return g.Address, true })
 	v.aliases = indexBy(aliases, func(a storage.Alias) (string, []string) { return a.Address, a.Targets })
 	v.forwards = indexBy(forwards, func(f storage.Forward) (string, storage.Forward) { return f.Address, f })
-
-	v.created = indexBy(accounts, func(a storage.Account) (string, time.Time) { return a.Address, a.Created })
-	maps.Copy(v.created, indexBy(groups, func(g storage.Group) (string, time.Time) { return g.Address, g.Created }))
-	maps.Copy(v.created, indexBy(aliases, func(a storage.Alias) (string, time.Time) { return a.Address, a.Created }))
 	return cmp.Or(domainsErr, accountsErr, groupsErr, aliasesErr, forwardsErr)
 }
 
@@ -277,7 +271,7 @@ func (v *virtualImport) plan(ctx context.Context, e *virtualEntry) (write func()
 	case e.Kind == "alias-domain":
 		return v.planAliasDomain(ctx, name, e.Targets[0])
 	case e.Kind == "closed-account":
-		return v.planClosing(ctx, e.Name)
+		return v.planClosing(ctx, e)
 	case !hosted:
 		return nil, fmt.Errorf("%s is not hosted here; add it with 'trivet domain add %[1]s'", name)
 	}
@@ -293,7 +287,7 @@ func (v *virtualImport) plan(ctx context.Context, e *virtualEntry) (write func()
 	case e.Kind == "forward":
 		return v.planForward(ctx, e)
 	}
-	return v.planCatchAll(ctx, domain, e.Targets)
+	return v.planCatchAll(ctx, domain, e)
 }
 
 func sameAddresses(a, b []string) bool {
@@ -323,7 +317,6 @@ func (v *virtualImport) planAliasDomain(ctx context.Context, name, target string
 }
 
 func (v *virtualImport) planAlias(ctx context.Context, e *virtualEntry) (func() error, error) {
-	store := v.Store.CreateAlias
 	switch now := v.aliases[e.Name]; {
 	case v.groups[e.Name]:
 		return nil, errors.New("it is a group here; see 'trivet group set'")
@@ -332,13 +325,13 @@ func (v *virtualImport) planAlias(ctx context.Context, e *virtualEntry) (func() 
 	case now == nil:
 	case sameAddresses(now, e.Targets):
 		return nil, nil
-	case v.isDefault(e.Name, now), v.completes(e.Name, now, e.Targets):
-		store = v.Store.SetAlias
+	case v.isDefault(e.Name, now):
+		return v.once(ctx, now[0], e, "alias set", func() error { _, err := v.Store.SetAlias(ctx, e.Name, e.Targets); return err })
 	default:
 		return nil, fmt.Errorf("it leads to %s here; change that with 'trivet alias set'", strings.Join(now, ", "))
 	}
 
-	return func() error { _, err := store(ctx, e.Name, e.Targets); return err }, nil
+	return func() error { _, err := v.Store.CreateAlias(ctx, e.Name, e.Targets); return err }, nil
 }
 
 // planGroup keeps an alias closed that the old server refused to strangers.
@@ -359,23 +352,44 @@ func (v *virtualImport) planGroup(ctx context.Context, e *virtualEntry) (func() 
 		return nil, errors.New("it is closed to strangers, but an open group here; change that with 'trivet group set --senders'")
 	case sameAddresses(g.Members, e.Targets):
 		return nil, nil
-	case !v.completes(e.Name, g.Members, e.Targets):
-		return nil, fmt.Errorf("it has the members %s here; change that with 'trivet group set'", strings.Join(g.Members, ", "))
+	}
+	return nil, fmt.Errorf("it has the members %s here; change that with 'trivet group set'", strings.Join(g.Members, ", "))
+}
+
+// once guards a write whose undoing leaves no trace, as the removal of a forward does. The record of the account that
+// it concerns tells whether an import has made it before.
+func (v *virtualImport) once(ctx context.Context, address string, e *virtualEntry, command string, write func() error) (func() error, error) {
+	record, account := v.Store.Imported, v.accounts[address].ID
+	if account == 0 || !record.Records() {
+		return write, nil
 	}
 
-	g.Members = e.Targets
-	return func() error { return v.Store.SetGroup(ctx, g) }, nil
+	digest := imported.Sum([]byte(e.Kind + "\x00" + e.Name))
+	answers, err := record.Ask(ctx, account, []imported.Question{{Digest: digest}})
+	switch {
+	case err != nil:
+		return nil, err
+	case answers[0].Recorded > 0:
+		return nil, fmt.Errorf("it was imported before, and undone here; to have it again, use 'trivet %s'", command)
+	}
+
+	return func() error {
+		if err := write(); err != nil {
+			return err
+		}
+		return record.Record(ctx, account, []imported.Item{{Digest: digest, Copies: 1}})
+	}, nil
 }
 
 // planClosing keeps an account closed that the old server refused to strangers.
-func (v *virtualImport) planClosing(ctx context.Context, address string) (func() error, error) {
-	rule := state.Rule{Scope: address, Sender: state.Strangers, Action: state.Reject}
-	if rules, err := v.Store.Corrections.Rules(ctx, address); err != nil || rules[rule.Sender].Action == rule.Action {
+func (v *virtualImport) planClosing(ctx context.Context, e *virtualEntry) (func() error, error) {
+	rule := state.Rule{Scope: e.Name, Sender: state.Strangers, Action: state.Reject}
+	if rules, err := v.Store.Corrections.Rules(ctx, e.Name); err != nil || rules[rule.Sender].Action == rule.Action {
 		return nil, err
 	}
 
 	lists := correction.Service{Store: v.Store, Now: v.Now}
-	return func() error { _, err := lists.Set(ctx, rule); return err }, nil
+	return v.once(ctx, e.Name, e, "spam sender reject", func() error { _, err := lists.Set(ctx, rule); return err })
 }
 
 // isDefault reports whether an alias is a postmaster@ or abuse@ that still leads to an administrator.
@@ -387,12 +401,10 @@ func (v *virtualImport) planForward(ctx context.Context, e *virtualEntry) (func(
 	f := storage.Forward{Address: e.Name, Keep: e.piped || slices.Contains(e.Targets, e.Name),
 		Targets: slices.DeleteFunc(slices.Clone(e.Targets), func(target string) bool { return target == e.Name })}
 
-	f.LocalOnly = v.forwards[e.Name].LocalOnly
-
 	switch now, forwarded := v.forwards[e.Name]; {
 	case !forwarded && len(f.Targets) == 0, forwarded && now.Keep == f.Keep && sameAddresses(now.Targets, f.Targets):
 		return nil, nil
-	case forwarded && (now.Keep != f.Keep || !v.completes(e.Name, now.Targets, f.Targets)):
+	case forwarded:
 		return nil, fmt.Errorf("it is forwarded to %s here; change that with 'trivet forward add'", strings.Join(now.Targets, ", "))
 	case len(f.Targets) > storage.MaxForwards:
 		return nil, fmt.Errorf("mail can be forwarded to at most %d addresses; forward it to a group", storage.MaxForwards)
@@ -404,10 +416,11 @@ func (v *virtualImport) planForward(ctx context.Context, e *virtualEntry) (func(
 	case suspended != "":
 		return nil, errors.New("a lockout has switched its forward off; set it with 'trivet forward add'")
 	}
-	return func() error { return mailpart.SetForward(ctx, v.Store, f) }, nil
+	return v.once(ctx, e.Name, e, "forward add", func() error { return mailpart.SetForward(ctx, v.Store, f) })
 }
 
-func (v *virtualImport) planCatchAll(ctx context.Context, domain storage.Domain, targets []string) (func() error, error) {
+func (v *virtualImport) planCatchAll(ctx context.Context, domain storage.Domain, e *virtualEntry) (func() error, error) {
+	targets := e.Targets
 	switch {
 	case len(targets) > 1:
 		return nil, errors.New("a catch-all has one target; make an alias for these addresses, and name that")
@@ -417,10 +430,20 @@ func (v *virtualImport) planCatchAll(ctx context.Context, domain storage.Domain,
 		return nil, fmt.Errorf("the catch-all is %s here; change that with 'trivet domain set %s --catch-all'", domain.CatchAll, domain.Name)
 	}
 
-	return func() error {
+	return v.once(ctx, v.accountBehind(targets[0]), e, "domain set --catch-all", func() error {
 		_, err := v.setDomain(ctx, DomainChange{Name: domain.Name, CatchAll: &targets[0]})
 		return err
-	}, nil
+	})
+}
+
+// accountBehind returns the first account among the targets of an alias, or else the address itself.
+func (v *virtualImport) accountBehind(address string) string {
+	for _, target := range v.aliases[address] {
+		if v.accounts[target].ID != 0 {
+			return target
+		}
+	}
+	return address
 }
 
 // remember records what later entries may lead to.
@@ -435,9 +458,6 @@ func (v *virtualImport) remember(e *virtualEntry) {
 			v.domains[name] = domain
 		}
 	case "alias":
-		if v.aliases[e.Name] == nil {
-			v.created[e.Name] = v.Now()
-		}
 		v.aliases[e.Name] = e.Targets
 	}
 }

@@ -122,7 +122,7 @@ func (v *virtualImport) holder(ctx context.Context, e *virtualEntry, written str
 			return []string{spelling}, nil
 		}
 	}
-	return nil, fmt.Errorf("its target %s is no account, alias or group here; create that, and import the table again", address)
+	return nil, fmt.Errorf("its target %s is no account, alias or group here; create that before the import, or add it afterwards", address)
 }
 
 // spellings returns the addresses for which one may stand, in the order of the resolver: bob+news@alias.example may be
@@ -143,14 +143,4 @@ func (v *virtualImport) spellings(address string) (all []string) {
 		}
 	}
 	return all
-}
-
-// completes reports whether the wanted targets of an address only add some that an earlier import had to leave out,
-// because they were created after it. An older target that is absent was taken out here, and stays out.
-func (v *virtualImport) completes(address string, now, wanted []string) bool {
-	dropped := func(target string) bool { return !slices.Contains(wanted, target) }
-	takenOut := func(target string) bool {
-		return !slices.Contains(now, target) && !v.created[target].After(v.created[address])
-	}
-	return !slices.ContainsFunc(now, dropped) && !slices.ContainsFunc(wanted, takenOut)
 }
