@@ -21,6 +21,7 @@ import (
 
 // localFlags has, by command, the unreleased flags that work with every node. "*" stands for all.
 var localFlags = map[string]string{"import imap": "again", "import maildir": "again", "import mbox": "again",
+	"account import": "partial", "addressbook import": "partial", "calendar import": "partial",
 	"cluster join": "*", "database import": "existing", "demo": "*", "restore": "plain keep-closed", "serve": "*", "setup": "*", "start": "*", "upgrade": "*",
 	"spam sender block": "forged", "spam sender reject": "forged"}
 

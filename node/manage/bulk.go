@@ -41,6 +41,9 @@ type (
 
 		differing []string // the columns in which a workbook shows something else
 		warnings  []string
+		losses    []string // what the row says and cannot be imported
+		partial   bool     // the row counts despite losses
+		bareQuota bool     // the quota has no unit
 
 		old     *oldPassword // from the column password_hash
 		blocked bool         // in a user list
@@ -65,7 +68,7 @@ type (
 
 		HeaderLine int      `json:"header_line,omitempty" help:"the line that names the columns; those above it are not read"`
 		Ignored    []string `json:"ignored_columns,omitempty" help:"the columns that were not read"`
-		Warnings   []string `json:"warnings,omitempty" help:"the rows that count, but may be mistakes"`
+		Warnings   []string `json:"warnings,omitempty" help:"remarks on rows that count"`
 	}
 	Change struct {
 		Address  string   `json:"address"`

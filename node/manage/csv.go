@@ -26,40 +26,39 @@ type ImportRequest struct {
 	Charset string `json:"charset" help:"for a file that is not UTF-8: such as windows-1252"`
 	BulkOptions
 	SkipInvalid bool `json:"skip_invalid" help:"import the valid rows even if others are invalid"`
+	Partial     bool `json:"partial" help:"import a row even if a further address or a field of a passwd file must be left out"`
+	AsShown     bool `json:"as_shown" help:"take a workbook's cells as they are shown, where that differs from their stored values"`
 }
 
 // strictImport adds what tokens of the API cannot ask for.
 type strictImport struct {
 	ImportRequest
-	Strict bool `json:"strict"` // take the cells of a workbook as they are shown
 	Invite bool `json:"invite"`
 
-	Hashes   bool `json:"hashes"`
-	UserList bool `json:"user_list"`
+	Hashes   *bool `json:"hashes"`    // nil: true
+	UserList *bool `json:"user_list"` // likewise
 }
+
+func (in strictImport) readsHashes() bool   { return in.Hashes == nil || *in.Hashes }
+func (in strictImport) readsUserList() bool { return in.UserList == nil || *in.UserList }
 
 func (d *Directory) importAccounts(ctx context.Context, in strictImport) (Provisioned, error) {
 	all, h, err := in.rows()
 	if err != nil {
 		return Provisioned{}, control.Invalid(opProvision, "%v", err)
 	}
-	if err := in.compareWithSheet(all, h); err != nil {
-		return Provisioned{}, control.Invalid(opProvision, "%v", err)
-	}
-	if in.Hashes {
+	if slices.ContainsFunc(all, func(w Wanted) bool { return w.old != nil }) {
 		completeNames(all, string(d.Effective().LoginDomain))
 	}
 	for i := range all {
-		all[i].invite = in.Invite
+		all[i].invite, all[i].partial = in.Invite, in.Partial
+		all[i].refuseDoubts()
 	}
 	in.NoPassword = in.NoPassword || in.Invite
 
 	done, err := d.provision(ctx, all, in.BulkOptions, in.SkipInvalid)
 	done.HeaderLine, done.Ignored = h.line, slices.Clone(h.ignored)
 	done.Warnings = slices.Concat(warningsOf(all), done.Warnings)
-	if h.readAlso("", hashHeadings...) >= 0 && !in.Hashes {
-		done.Warnings = append(done.Warnings, "the column of hashes was not read, so nobody keeps a password; --hashes reads it")
-	}
 	if err == nil && !done.DryRun {
 		audit := journal.New(d.Replica)
 		for i, c := range done.Changes {
@@ -76,31 +75,36 @@ func (d *Directory) importAccounts(ctx context.Context, in strictImport) (Provis
 const leastQuota = 1_000_000
 
 // passwordHash matches the beginning of a hash in the forms of crypt(3), Dovecot and LDAP.
-var passwordHash = lazyregexp.New(`(?i)^(\{[\w.-]*(crypt|sha|md5|argon2|pbkdf2)[\w.-]*\}|\$([156y]|2[abxy]|apr1|argon2\w*|(bcrypt|pbkdf2)[\w-]*)\$)`)
+var passwordHash = lazyregexp.New(`(?i)^(\{[\w.-]*(crypt|sha|md5|argon2|pbkdf2|plain|clear)[\w.-]*\}|\$([156y]|2[abxy]|apr1|argon2\w*|(bcrypt|pbkdf2)[\w-]*)\$)`)
 
-// warningsOf points out the rows that are applied, though the file's author may have meant otherwise.
+// partialAdvice ends the refusal of a row that would lose something.
+const partialAdvice = "; correct that, or accept it with --partial (on the page: \"Import even if details are lost\")"
+
+// refuseDoubts makes a row invalid if its author may have meant otherwise, or a part of it would be lost.
+func (w *Wanted) refuseDoubts() {
+	switch {
+	case w.problem != nil:
+	case w.hidden:
+		w.problem = errors.New("the sheet hides this row; show it or delete it")
+	case w.differing != nil:
+		w.problem = fmt.Errorf("%s: the sheet shows something else than the stored value; "+
+			"enter it as text, or take what is shown with --as-shown", strings.Join(w.differing, ", "))
+	case w.hasTinyQuota():
+		w.problem = fmt.Errorf("quota: hardly any mail fits into %d bytes; write a unit, as in %[1]dMB or %[1]dB", *w.QuotaBytes)
+	case w.losses != nil && !w.partial:
+		w.problem = errors.New(strings.Join(w.losses, "; ") + partialAdvice)
+	}
+}
+
+// warningsOf returns the remarks on the rows that are applied.
 func warningsOf(all []Wanted) (warnings []string) {
 	for _, w := range all {
 		if w.problem != nil || len(warnings) >= maxProblems {
 			continue
 		}
 
-		for _, text := range w.warnings {
+		for _, text := range slices.Concat(w.warnings, w.losses) {
 			warnings = append(warnings, fmt.Sprintf("line %d: %s", w.line, text))
-		}
-		if w.hidden {
-			warnings = append(warnings, fmt.Sprintf("line %d: the sheet hides this row, but it counts; delete it to leave it out", w.line))
-		}
-		if w.differing != nil {
-			warnings = append(warnings, fmt.Sprintf("line %d: %s: the sheet shows something else than the stored value, which counts; "+
-				"unmerge the cell or enter it as text", w.line, strings.Join(w.differing, ", ")))
-		}
-		if passwordHash.MatchString(w.Password) {
-			warnings = append(warnings, fmt.Sprintf("line %d: the password looks like a hash; under this heading, this text "+
-				"itself is the password; set another with 'trivet account password'; for hashes, call the column password_hash, and add --hashes", w.line))
-		}
-		if w.hasTinyQuota() {
-			warnings = append(warnings, fmt.Sprintf("line %d: hardly any mail fits a quota of %d bytes; write a unit, as in %[2]dMB or 2GB", w.line, *w.QuotaBytes))
 		}
 	}
 	return warnings
@@ -144,6 +148,7 @@ var columns = map[string]func(w *Wanted, cell string) error{
 		if w.QuotaBytes = new(int64); (*config.Size)(w.QuotaBytes).Set(cell) != nil {
 			return errors.New("write a size such as 2GiB")
 		}
+		w.bareQuota = !strings.ContainsFunc(cell, unicode.IsLetter)
 		return nil
 	},
 	"quota_messages": func(w *Wanted, cell string) error {
@@ -181,15 +186,13 @@ func (in strictImport) rows() (all []Wanted, h header, err error) {
 	if err != nil {
 		return in.passwdRows(err)
 	}
-	if err := in.chooseColumns(&h); err != nil {
-		return nil, h, err
-	}
+	in.chooseColumns(&h)
 
 	for {
 		record, line, err := r.Next()
 		switch wrong, isWrong := errors.AsType[*csv.ParseError](err); {
 		case errors.Is(err, io.EOF):
-			return all, h, nil
+			return all, h, in.compareWithSheet(all, h)
 		case isWrong: // an unclosed quote spans several lines
 			for line := wrong.StartLine; line <= wrong.Line; line++ {
 				all = append(all, Wanted{line: line, problem: wrong})
@@ -224,54 +227,54 @@ func (in strictImport) passwdRows(noTable error) ([]Wanted, header, error) {
 		return nil, header{}, err
 	case err != nil || all == nil:
 		return nil, header{}, noTable
-	case !in.Hashes:
-		return nil, header{}, fmt.Errorf("%w; for a passwd file of Dovecot, add --hashes", noTable)
+	case !in.readsHashes():
+		return nil, header{}, fmt.Errorf("%w; for a passwd file of Dovecot, leave out --hashes=false", noTable)
 	default:
 		return all, header{}, nil
 	}
 }
 
-// chooseColumns adds the columns that are read on request. Those of a user list are otherwise read for warnings, but
-// still count as ignored.
-func (in strictImport) chooseColumns(h *header) error {
+// chooseColumns adds the columns that an option switches on or off.
+func (in strictImport) chooseColumns(h *header) {
 	if in.Invite {
 		h.readAlso("invite_to", "inviteto")
 	}
-	if in.Hashes && h.readAlso("hash", hashHeadings...) < 0 {
-		return errors.New("no column is called password_hash; give that heading to the column of hashes")
+	if in.readsHashes() {
+		h.readAlso("hash", hashHeadings...)
 	}
-	if in.Hashes {
-		h.readAlso("active", "active")
-	}
-
-	list := h
-	if !in.UserList {
-		list = &header{fields: slices.Clone(h.fields), ignored: slices.Clone(h.ignored)}
-	}
-
-	h.listColumns = map[string]int{}
-	for field, headings := range userListHeadings {
-		if i := list.readAlso(field, headings...); i >= 0 && !in.UserList {
-			h.listColumns[field] = i
+	if in.readsUserList() {
+		for field, headings := range userListHeadings {
+			h.readAlso(field, headings...)
 		}
 	}
-	return nil
 }
 
 func (in strictImport) readRow(w *Wanted, h header, record []string) error {
-	if i := slices.Index(h.fields, "password"); in.UserList && i >= 0 && i < len(record) && isMask(record[i]) {
+	if i := slices.Index(h.fields, "password"); in.readsUserList() && i >= 0 && i < len(record) && isMask(record[i]) {
 		record[i] = ""
 	}
 	if err := w.read(h.fields, record); err != nil {
 		return err
 	}
 
-	for field, i := range h.listColumns {
-		if i < len(record) {
-			_ = columns[field](w, strings.TrimSpace(record[i])) // a column that was not asked for refuses no row
-		}
+	w.takeUserList()
+	return in.takeHashForPassword(w)
+}
+
+// takeHashForPassword reads a hash under the heading "password", as panels export it. Its text must never log in.
+func (in strictImport) takeHashForPassword(w *Wanted) error {
+	hash := strings.TrimSpace(w.Password)
+	switch {
+	case !passwordHash.MatchString(hash) || w.old != nil:
+		return nil
+	case !in.readsHashes():
+		return errors.New("password: it looks like a hash; leave out --hashes=false, or empty the cell")
 	}
-	w.takeUserList(in.UserList)
+
+	w.Password = ""
+	if err := w.readHash(hash); err != nil {
+		return fmt.Errorf("password: it looks like a hash, but %w", err)
+	}
 	return nil
 }
 

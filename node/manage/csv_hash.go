@@ -126,6 +126,10 @@ func (p *plan) takesOldPassword(ctx context.Context, address string, w Wanted) (
 	}
 
 	if w.old.hash == "" && w.old.verifier == nil {
+		if now.ImportedHash != "" && auth.IsNoPassword(now.Verifier) { // nothing was done here that could outrank the file
+			return false, p.lose(w, "the file has no password for %s, whose imported hash still logs in "+
+				"('trivet account set %[1]s --remove-password' ends that)", address)
+		}
 		p.warn(w, "%s keeps its password; remove that with 'trivet account set %[1]s --remove-password'", address)
 		return false, nil
 	}
@@ -234,13 +238,13 @@ func (w *Wanted) readPasswdExtras(extras string) error {
 				unit = cmp.Or(unit, "K")
 			}
 			if unit != "" {
-				unit += "iB"
+				unit += "i"
 			}
-			if err := columns["quota"](w, rule[2]+unit); err != nil {
+			if err := columns["quota"](w, rule[2]+unit+"B"); err != nil {
 				return fmt.Errorf("userdb_quota_rule: %w", err)
 			}
 		case name != "userdb_mail" && name != "userdb_home" && name != "userdb_uid" && name != "userdb_gid":
-			w.warn("the field %.40q is not imported", name)
+			w.losses = append(w.losses, fmt.Sprintf("the field %.40q is not imported", name))
 		}
 	}
 	return nil

@@ -42,13 +42,10 @@ type header struct {
 	line    int
 	fields  []string // keys of columns; empty where the heading is
 	ignored []string // headings
-	// listColumns holds the indexes of the ignored columns of a user list, by key of columns.
-	listColumns map[string]int
 }
 
-// readAlso makes an import read the first ignored column with one of some plain headings, and returns its index, or
-// -1. Columns that came after a release are read only on request.
-func (h *header) readAlso(field string, headings ...string) int {
+// readAlso makes an import read the first ignored column with one of some plain headings.
+func (h *header) readAlso(field string, headings ...string) {
 	n := 0
 	for i := range h.fields {
 		if h.fields[i] != ignoredColumn {
@@ -56,11 +53,10 @@ func (h *header) readAlso(field string, headings ...string) int {
 		}
 		if slices.Contains(headings, plainHeading(h.ignored[n])) {
 			h.fields[i], h.ignored = field, slices.Delete(h.ignored, n, n+1)
-			return i
+			return
 		}
 		n++
 	}
-	return -1
 }
 
 // findHeader finds the first line that names a column of addresses, and returns a reader of the rest.

@@ -10,12 +10,8 @@ import (
 )
 
 // compareWithSheet reconciles the rows, which have a workbook's stored values, with what its sheet shows.
-// The pages take what is shown. Scripts keep the stored values, and get a warning.
+// Where they differ, only AsShown settles which counts.
 func (in strictImport) compareWithSheet(all []Wanted, h header) error {
-	if h.fields == nil { // a passwd file
-		return nil
-	}
-
 	stored, err := sheet.NewReader(bytes.NewReader(in.CSV), sheet.Dialect{HeaderLine: h.line})
 	if err != nil || stored.Sheet == "" {
 		return err
@@ -39,7 +35,7 @@ func (in strictImport) compareWithSheet(all []Wanted, h header) error {
 		if !found {
 			continue
 		}
-		if in.Strict {
+		if in.AsShown {
 			all[i] = Wanted{line: line, hidden: all[i].hidden}
 			all[i].problem = in.readRow(&all[i], h, shownCells)
 		} else {
@@ -68,10 +64,10 @@ func (w *Wanted) takeUnit(cell string) bool {
 		return false
 	}
 
-	w.QuotaBytes = shown.QuotaBytes
+	w.QuotaBytes, w.bareQuota = shown.QuotaBytes, shown.bareQuota
 	return true
 }
 
 func (w *Wanted) hasTinyQuota() bool {
-	return w.QuotaBytes != nil && *w.QuotaBytes > 0 && *w.QuotaBytes < leastQuota
+	return w.bareQuota && *w.QuotaBytes > 0 && *w.QuotaBytes < leastQuota
 }

@@ -15,7 +15,6 @@ func TestHeadingsOfAccounts(t *testing.T) {
 		"Email,hr@x\nNombre,Apellidos,Correo electrónico\nAna,Ruiz,a@x\n,,\n": "a@x Ana Ruiz 2 []",
 		"Account:,Acme\nName,Last name,Email\n山田太郎,山田,c@x":                    "c@x 山田太郎 2 []",
 		"Account:,Acme\nName,Last name,Email\nCarl,Weber,c@x":                 "c@x Carl Weber 2 []",
-		"Email,Password [Required]\nc@x,****":                                 "password: this is a mask",
 		"Email,Password,Password Hash Function\nc@x,ab12,MD5":                 "password_hash: hashes cannot",
 		"Email,Password Hash Function [UPLOAD ONLY]\nc@x,MD5":                 "password_hash: hashes cannot",
 		"Vorname,Name,Email\nJan,Jansen,j@x":                                  "j@x Jan Jansen 1 []",

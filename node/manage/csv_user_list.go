@@ -13,16 +13,15 @@ import (
 	"trivet/storage"
 )
 
-// userListHeadings name the columns of Google's and Microsoft's lists of users that are read on request.
+// userListHeadings name the columns of Google's and Microsoft's lists of users, and of hosting panels.
 var userListHeadings = map[string][]string{
 	"blocked": {"blockcredential", "signinblocked"},
+	"active":  {"active"},
 	"status":  {"statusreadonly"},
 	"further": {"proxyaddresses", "emailaddresses", "aliases", "emailaliases", "aliasesreadonly"},
 }
 
-const userListAdvice = "--user-list imports a list of Google or Microsoft"
-
-var errMask = errors.New("this is a mask, not a password; empty the cell or remove the column; " + userListAdvice)
+var errMask = errors.New("this is a mask, not a password; empty the cell, or leave out --user-list=false")
 
 // readBlocked reads Microsoft's "Block credential".
 func (w *Wanted) readBlocked(cell string) error {
@@ -65,61 +64,87 @@ func (w *Wanted) readFurther(cell string) error {
 	return nil
 }
 
-// takeUserList applies what the columns of a user list say, or else warns that it is lost.
-func (w *Wanted) takeUserList(wanted bool) {
+// takeUserList applies what the columns of a user list say.
+func (w *Wanted) takeUserList() {
 	w.further = slices.DeleteFunc(w.further, func(address string) bool { return strings.EqualFold(address, w.Address) })
-	if wanted {
-		if w.blocked {
-			w.Disabled = new(true)
-		}
-		return
+	if w.blocked {
+		w.Disabled = new(true)
 	}
+}
 
-	if w.blocked && (w.Disabled == nil || !*w.Disabled) {
-		w.warn("%s is blocked in the file, but not here; %s", w.Address, userListAdvice)
+// Addresses returns the account's address, and its further ones that an import may create.
+func (w Wanted) Addresses() []string {
+	return append([]string{w.Address}, slices.DeleteFunc(slices.Clone(w.further), providersOwn.MatchString)...)
+}
+
+// providersOwn matches the address that Microsoft or Google gives each user in its own domain, and that cannot move.
+var providersOwn = lazyregexp.New(`(?i)\.(onmicrosoft\.com|test-google-a\.com)$`)
+
+// lose returns the error for a part of a row that cannot be imported, or with --partial only names that part.
+func (p *plan) lose(w Wanted, format string, args ...any) error {
+	if !w.partial {
+		return fmt.Errorf(format+partialAdvice, args...)
 	}
-	if len(w.further) > 0 {
-		w.warn("these addresses of %s are not created, and get no mail: %s; %s", w.Address, strings.Join(w.further, ", "), userListAdvice)
-	}
-	w.further = nil
+	p.warn(w, format, args...)
+	return nil
 }
 
 // furtherAddress is an alias that an import creates.
 type furtherAddress struct{ address, account string }
 
-// planFurther adds an account's further addresses, and warns of those that cannot be its aliases.
+// planFurther adds an account's further addresses, all or none.
 func (p *plan) planFurther(ctx context.Context, c *Change, w Wanted) error {
+	var fresh []string
 	for _, written := range w.further {
-		address, err := newAddress(written)
+		address, err := p.checkFurther(ctx, c, w, written)
 		if err != nil {
-			p.warn(w, "%.80q is no valid address, and is left out", written)
-			continue
-		}
-
-		_, err = p.store.AccountByAddress(ctx, address)
-		switch {
-		case err != nil && storage.KindOf(err) != storage.KindNotFound:
 			return err
-		case address == c.Address || slices.Contains(p.aliasTargets[address], c.Address):
-		case !p.hosted[textutil.DomainOf(address)]:
-			p.warn(w, "%s gets no mail, because its domain is not hosted here; see 'trivet domain add'", address)
-		case err == nil || p.taken[address] != "" || p.listed[address]:
-			p.warn(w, "%s is in use, so its mail does not go to %s", address, c.Address)
-		default:
-			p.aliasTargets[address], p.taken[address] = []string{c.Address}, "an alias"
-			p.further = append(p.further, furtherAddress{address, c.Address})
-			c.Fields = append(c.Fields, "alias="+address)
 		}
+		if address != "" && !slices.Contains(fresh, address) {
+			fresh = append(fresh, address)
+		}
+	}
+
+	for _, address := range fresh {
+		p.aliasTargets[address], p.taken[address] = []string{c.Address}, "an alias"
+		p.further = append(p.further, furtherAddress{address, c.Address})
+		c.Fields = append(c.Fields, "alias="+address)
 	}
 	return nil
 }
 
+// checkFurther returns a further address if it needs an alias, and otherwise "".
+func (p *plan) checkFurther(ctx context.Context, c *Change, w Wanted, written string) (string, error) {
+	if providersOwn.MatchString(written) {
+		p.warn(w, "%.80s stays with its provider", written)
+		return "", nil
+	}
+
+	address, err := newAddress(written)
+	if err != nil {
+		return "", p.lose(w, "%.80q is no valid address", written)
+	}
+
+	_, err = p.store.AccountByAddress(ctx, address)
+	switch {
+	case err != nil && storage.KindOf(err) != storage.KindNotFound:
+		return "", err
+	case address == c.Address || slices.Contains(p.aliasTargets[address], c.Address):
+		return "", nil
+	case !p.hosted[textutil.DomainOf(address)]:
+		return "", p.lose(w, "%s gets no mail, because its domain is not hosted here (see 'trivet domain add')", address)
+	case err == nil || p.taken[address] != "" || p.listed[address]:
+		return "", p.lose(w, "%s is in use, so its mail does not go to %s", address, c.Address)
+	}
+	return address, nil
+}
+
 // addFurther creates the planned aliases. The accounts exist by now, and their generated passwords must still be
-// shown, so a failure is a warning.
+// shown, so a failure is only listed.
 func (p *plan) addFurther(ctx context.Context) {
 	for _, f := range p.further {
 		if _, err := p.store.CreateAlias(ctx, f.address, []string{f.account}); err != nil {
-			p.result.Warnings = append(p.result.Warnings, fmt.Sprintf("%s gets no mail: %v; import the file again", f.address, err))
+			p.result.Problems = append(p.result.Problems, fmt.Sprintf("%s gets no mail: %v; import the file again", f.address, err))
 		}
 	}
 }

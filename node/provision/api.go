@@ -133,7 +133,11 @@ func (a *API) authorize(ctx context.Context, t storage.APIToken, e endpoint, bod
 		return denied("this needs the role " + e.role)
 	}
 	names, err := e.subjects(body)
-	for _, name := range names {
+	for i, name := range names {
+		if domain := string(a.Effective().LoginDomain); e.name == manage.ImportAccounts.Name && domain != "" && !strings.Contains(name, "@") {
+			name += "@" + domain // as a file with hashes is read
+			names[i] = name
+		}
 		if t.Domain != "" && domainOf(name) != t.Domain {
 			return denied("this token is for " + t.Domain + " only")
 		}

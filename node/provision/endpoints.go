@@ -48,7 +48,7 @@ func renamed(in manage.Rename) []string      { return []string{in.Name, in.To} }
 func imported(in manage.ImportRequest) (names []string) {
 	all, _ := in.Accounts() // the operation reports the same error
 	for _, w := range all {
-		names = append(names, w.Address)
+		names = append(names, w.Addresses()...)
 	}
 	return names
 }

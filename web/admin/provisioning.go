@@ -31,8 +31,8 @@ func importAction(dryRun bool) action {
 	return action{op: "account.import", show: true, input: func(_ *call, f form) (any, error) {
 		file, err := accountsFile(f)
 		return object{"csv": file, "dry_run": dryRun, "invite": f.on("invite"),
-			"hashes": f.on("hashes"), "user_list": f.on("user_list"),
-			"no_password": f.on("no_password"), "skip_invalid": f.on("skip_invalid"), "strict": true}, err
+			"partial":     f.on("partial"),
+			"no_password": f.on("no_password"), "skip_invalid": f.on("skip_invalid"), "as_shown": true}, err
 	}}
 }
 

@@ -43,14 +43,14 @@ type accountImport struct {
 	manage.ImportRequest
 	Invite bool `json:"invite" help:"give new accounts a link in place of a password, and mail it to the column invite_to"`
 
-	Hashes   bool `json:"hashes" help:"keep the old passwords: read the column password_hash, or a passwd file of Dovecot"`
-	UserList bool `json:"user_list" help:"take the further addresses and the blocks in a list of Google or Microsoft, and ignore masked passwords"`
+	Hashes   bool `json:"hashes" help:"keep the old passwords: read hashes in a table, or a passwd file of Dovecot"`
+	UserList bool `json:"user_list" help:"take the further addresses and the blocks in a list of Google, Microsoft or a hosting panel, and ignore masked passwords"`
 }
 
 // importCommand returns `account import`, which prints its totals and fails if it skipped a row.
 func importCommand(c *cli.Invocation) *cobra.Command {
 	spec := control.Spec[accountImport, manage.Provisioned](manage.ImportAccounts)
-	return cli.DeclaredWithCheck(c, spec, func(w io.Writer, p manage.Provisioned) {
+	cmd := cli.DeclaredWithCheck(c, spec, func(w io.Writer, p manage.Provisioned) {
 		printProvisioned(w, p)
 		cli.PrintBalance(w, len(p.Changes), p.Unchanged, p.Skipped)
 		for _, problem := range p.Problems {
@@ -69,11 +69,19 @@ func importCommand(c *cli.Invocation) *cobra.Command {
 			fmt.Fprintln(w, "This was a dry run: nothing was changed.")
 		}
 	}, importProblems)
+
+	// A tag would send these defaults, and with them a node of 0.7.0 refuses a file without hashes.
+	for _, name := range []string{"hashes", "user-list"} {
+		cmd.Flag(name).DefValue = "true"
+	}
+	return cmd
 }
 
 func importProblems(p manage.Provisioned) (err error) {
 	if p.Skipped > 0 {
 		err = fmt.Errorf("%d invalid rows were skipped", p.Skipped)
+	} else if len(p.Problems) > 0 {
+		err = fmt.Errorf("%d further addresses were not created", len(p.Problems))
 	}
 	for _, c := range p.Changes {
 		if problem := invitationProblem(c.Invitation); problem != nil {
