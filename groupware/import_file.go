@@ -117,7 +117,7 @@ func (f fileImport) refuseLosses(file io.ReadSeeker) error {
 		named += fmt.Sprintf("; and %d more", more)
 	}
 	return invalid("nothing was imported, because data would be lost: " + named +
-		`. Correct the file, or accept that with --partial (on the page: "Import even if details are lost")`)
+		`. Correct the file; --partial accepts the loss; on the page, tick "Import even if details are lost"`)
 }
 
 // read imports a file or an archive from its beginning.

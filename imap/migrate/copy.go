@@ -124,7 +124,7 @@ func (c *copying) report() {
 		c.notes.add("%s: %d messages are here already, in another folder", c.box.Name, c.absent)
 	default:
 		c.notes.add("%s: %d messages count as already here: they are in another folder, or were moved or deleted here since; "+
-			"to get deleted ones back, import with --again (on the page: \"Also import mail that was deleted here\")", c.box.Name, c.absent)
+			"--again imports the deleted ones; on the page, tick \"Also import mail that was deleted here\"", c.box.Name, c.absent)
 	}
 }
 

@@ -78,7 +78,7 @@ const leastQuota = 1_000_000
 var passwordHash = lazyregexp.New(`(?i)^(\{[\w.-]*(crypt|sha|md5|argon2|pbkdf2|plain|clear)[\w.-]*\}|\$([156y]|2[abxy]|apr1|argon2\w*|(bcrypt|pbkdf2)[\w-]*)\$)`)
 
 // partialAdvice ends the refusal of a row that would lose something.
-const partialAdvice = "; correct that, or accept it with --partial (on the page: \"Import even if details are lost\")"
+const partialAdvice = `; correct that; --partial accepts the loss; on the page, tick "Import even if details are lost"`
 
 // refuseDoubts makes a row invalid if its author may have meant otherwise, or a part of it would be lost.
 func (w *Wanted) refuseDoubts() {

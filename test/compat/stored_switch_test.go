@@ -1,6 +1,11 @@
 package compat
 
-import "trivet/test/internal/harness"
+import (
+	"os"
+	"path/filepath"
+
+	"trivet/test/internal/harness"
+)
 
 // mirrorOf repeats a mirror of the account source into the account mirror, on the same node.
 func mirrorOf(o harness.Office, wanted ...string) {
@@ -60,3 +65,20 @@ func findSwitch(n *harness.Node) {
 	o.Has(o.IMAP("mirror@"+domain, password, "EXAMINE INBOX", "UID FETCH 1:* ENVELOPE"), "UID 2 ", "second", "!first")
 	o.Refuses("database erase erased --yes", "not found")
 }
+
+// importLetter imports one message from a file with a new path, which no journal knows.
+func importLetter(o harness.Office, wanted string) {
+	path := filepath.Join(o.T.TempDir(), "Trash")
+	o.Must(os.WriteFile(path, []byte("From a Mon Nov  2 10:00:00 2026\nSubject: imported\n\ntext\n"), 0o600))
+	o.Run("import mbox "+path+" --account importer@"+domain, wanted)
+}
+
+// storeImported leaves the record of an imported message that has been deleted.
+func storeImported(n *harness.Node) {
+	o := harness.Office{Node: n}
+	o.Run("account add importer@" + domain + " --password-stdin")
+	importLetter(o, `"messages":1,"already":0`)
+	n.RawIMAP("importer").Must("SELECT Trash", `STORE 1 +FLAGS (\Deleted)`, "EXPUNGE")
+}
+
+func findImported(n *harness.Node) { importLetter(harness.Office{Node: n}, `"messages":0,"already":1`) }

@@ -142,6 +142,7 @@ func openStored(t *testing.T, level int) {
 	}
 	if level >= 21 {
 		findLevel21(n)
+		findImported(n)
 	}
 	n.Verify()
 }
@@ -274,6 +275,7 @@ func storeState(t *testing.T, file string) {
 	storeChallenge(n)
 	storeExcept(n)
 	storeLevel21(n)
+	storeImported(n)
 	storeBackups(n)
 	ann := n.RawIMAP("ann")
 	ann.Command("CREATE Work/2026")
