@@ -158,7 +158,7 @@ func (u uploader) importsAsStored(i int, file string) {
 // importsPerson takes a file through every way to accounts and contacts.
 func (u uploader) importsPerson(file string, seen []string) {
 	quota := "quota_bytes=" + strings.Replace(seen[4], " GB", "000000000", 1)
-	u.contains("the command", u.Run("account import --dry-run "+file), seen[0], quota)
+	u.contains("the command", u.Run("account import --dry-run --as-shown "+file), seen[0], quota)
 	for _, page := range []string{"/admin/accounts/import", "/admin/provisioning", "/setup/move"} {
 		u.contains(page, html.UnescapeString(u.upload(page, file, "do", "import-try")), seen[0], quota)
 	}

@@ -119,12 +119,13 @@ func TestImportAsksWhatASheetLeavesOpen(t *testing.T) {
 	u.Has(u.csv("sqlite", "SELECT sum(fee), sum(worked) FROM job"), "\n5,25.5")
 
 	team := u.save("team", workbooks.Sheet{{"email", "name"}, {"a@a.example", workbooks.Merged{Value: "Sales", To: "B3"}}, {"b@a.example"}})
-	u.Run("account import --dry-run "+team, "line 3: name: the sheet shows something else")
+	u.Refuses("account import --dry-run "+team, "line 3: name: the sheet shows something else")
+	u.Run("account import --dry-run --as-shown "+team, `"b@a.example","action":"create","fields":["name=Sales"]`)
 	u.Has(u.upload("/admin/accounts/import", team, "do", "import-try"), "b@a.example · name=Sales")
 
 	staff := u.save("staff", workbooks.Sheet{{"email", "quota"}, {"ida@a.example", 2048}, {workbooks.Hidden{Value: "eva@a.example"}}})
-	u.Run("account import --dry-run "+staff, "2048MB", "line 3: the sheet hides")
-	u.Has(u.upload("/admin/accounts/import", staff, "do", "import-try"), "2048MB", "line 3: the sheet hides", "2 would be imported")
+	u.Has(u.Outcome("account", "import", staff), "2048MB", "line 3: the sheet hides")
+	u.Has(u.upload("/admin/accounts/import", staff, "do", "import-try"), "2048MB", "line 3: the sheet hides", "!would be imported")
 }
 
 func shown(value any, format string) any { return workbooks.Formatted{Value: value, Code: format} }
