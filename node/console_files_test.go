@@ -374,9 +374,10 @@ func TestConsoleAsksAboutDoubtfulTotals(t *testing.T) {
 	ann, _, _, _ := newVisitors(t)
 	const file = "station,litres\nAral,20\nShell,30\nTotal,50\nEsso,40\n"
 	for _, c := range []struct{ fields, want []string }{
-		{[]string{"review", "1"}, []string{"Nothing is imported yet", "may be a total: Total", `name="skip-totals"`}},
+		{[]string{"review", "1"}, []string{"Nothing is imported yet", "may be a total", `name="skip-totals"`, `name="keep-all-rows"`}},
 		{[]string{"review", "1", "skip-totals", "1"}, []string{"Skipped line 4", `form="import" checked`}},
-		{[]string{"table", "whole"}, []string{"Found 4: 4 imported", "may be a total: Total"}},
+		{[]string{"table", "whole"}, []string{"Nothing was imported", "Total | 50", "skip-totals=true", "keep-all-rows=true"}},
+		{[]string{"table", "whole", "keep-all-rows", "true"}, []string{"Found 4: 4 imported"}},
 		{[]string{"skip-totals", "1"}, []string{"Found 4: 3 imported", "Skipped line 4"}},
 	} {
 		_, page := ann.upload("one", "fuel.csv", file, c.fields...)
@@ -392,7 +393,7 @@ func TestConsoleImportNamesSkippedRows(t *testing.T) {
 	t.Parallel()
 	ann, _, _, _ := newVisitors(t)
 	ann.imports("Found 1: 1 imported", "one", "t.sql",
-		"CREATE TABLE t (name UNIQUE, n); INSERT INTO t VALUES ('a', 1)")
+		"CREATE TABLE t (name UNIQUE, n INTEGER); INSERT INTO t VALUES ('a', 1)")
 
 	const file = "name,n\na,2\nb,3\nc\nTotal,5\n"
 	_, page := ann.upload("one", "t.csv", file, "skip-invalid", "1")

@@ -291,7 +291,7 @@ func (g *guess) mayGuess(h *hypothesis, v value, cell string, kind kind) bool {
 	case g.target.typed():
 		return true
 	case g.options.isExact() && kind == textKind:
-		return h.isDate() && v.text == cell
+		return v.text == cell && (h.isDate() || g.options.Sheet != "" && !v.code) // a workbook has long integers as text
 	case kind != numberKind && (g.isPhone || strings.HasPrefix(cell, "+") && phoneNumber.MatchString(cell)):
 		return h.isDate()
 	}
@@ -328,6 +328,8 @@ func (g *guess) column(inFile map[Reading]bool, separator string) Column {
 		reason, cell = g.fixed, Cell{}
 	case g.first.Line == 0:
 		h, reason = text, Empty
+	case g.target == newColumn && g.options.isExact() && g.kinds[textKind] == g.cells() && !h.isDate():
+		h = text
 	case g.target.typed() && h == text && g.twofold.Line != 0: // other cells contradict each other
 		reason, cell = Ambiguous, g.twofold
 	case twofold && inFile[h.Reading] != inFile[g.left[1].Reading] && !h.hasOpenYear():

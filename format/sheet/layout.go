@@ -261,7 +261,7 @@ func inspectOnce(file io.ReadSeeker, next *Options) (*Layout, error) {
 	if len(l.Columns) == 0 {
 		return nil, errors.New("the file has no header row, or all its columns are left out")
 	}
-	if !o.NoHeader && !o.Lossless && !o.JSON && given.HeaderLine == 0 && looksLikeData(header, guesses) {
+	if !o.NoHeader && !o.isExact() && !o.JSON && given.HeaderLine == 0 && looksLikeData(header, guesses) {
 		l.dataHeader = startOf(header, l.HeaderLine)
 	}
 	if r.sheet != nil {

@@ -121,8 +121,8 @@ func (l *Layout) Err() error {
 	return nil
 }
 
-// Questions returns what must be answered before the file is imported. A question about the file's shape comes
-// alone, since its answer changes the columns.
+// Questions returns what must be answered before the file is imported. Those about its shape and its totals come
+// first, and alone, since their answers change the columns.
 func (l *Layout) Questions() (all Questions) {
 	if q, isOpen := l.shapeQuestion(); isOpen {
 		return Questions{q}
@@ -132,7 +132,7 @@ func (l *Layout) Questions() (all Questions) {
 		all = append(all, l.invalidQuestion())
 	}
 	if len(l.Suspects) > 0 {
-		all = append(all, Question{Kind: AskTotal, Problem: "a row may be the total of others, and so double their sums",
+		return append(all, Question{Kind: AskTotal, Problem: "a row may be the total of others, and so double their sums",
 			Cells: l.Suspects[:min(len(l.Suspects), citedCells)], Count: len(l.Suspects),
 			Answers: []Answer{{Option: "skip-totals"}, {Option: "keep-all-rows"}}})
 	}
@@ -233,7 +233,7 @@ func (c Column) askLoss() Question {
 	if reading == Text {
 		reading = map[bool]Reading{true: YearFirst, false: DecimalPoint}[c.target == timeTarget]
 	}
-	return Question{Kind: AskLoss, Problem: "the table's type " + strings.ToLower(c.declared) + " would drop a part of a value",
+	return Question{Kind: AskLoss, Problem: "its type in the table would drop a part of a value",
 		Cells: []Cell{c.lost}, Answers: append([]Answer{{"widen", c.Name + "=" + wider}}, c.readAs(reading)...)}
 }
 
@@ -255,7 +255,7 @@ func (c Column) askText() Question {
 		q.Cells = []Cell{t.usual.first}
 		q.Answers = c.readAs(t.usual.reading(), Text)
 	case c.target.typed():
-		q.Problem = "a value does not fit the table's type " + strings.ToLower(c.declared) + ", or is not written like the others"
+		q.Problem = "a value does not fit its type in the table, or is not written like the others"
 		q.Answers[0] = Answer{"widen", c.Name + "=text"}
 	}
 	return q

@@ -42,7 +42,7 @@ type Dialect struct {
 	// In [Options] it may be [WholeObject].
 	List string `json:"list,omitempty"`
 
-	isTyped bool // the JSON is a result that Trivet has exported with its types
+	isTyped bool // Trivet has exported the file, as a workbook or as a result of JSON with its types
 }
 
 // isExact reports whether the file gives the type of each value, and has only data.

@@ -53,6 +53,7 @@ func newWorkbookReader(book *xlsx.Workbook, d Dialect) (*Reader, error) {
 
 	last := s.header + joined
 	r := &Reader{Dialect: Dialect{Sheet: chosen.Name, HeaderLine: s.header, AsShown: d.AsShown}, sheet: s}
+	r.isTyped = book.Application == xlsx.Trivet
 	r.next = func() (record, error) {
 		row, err := s.next()
 		r.EmptyRows += max(row.line-last-1, 0)

@@ -213,3 +213,22 @@ func TestImportIsRightOrRefused(t *testing.T) {
 		}
 	}
 }
+
+// Trivet's workbook says which cells are text, so that none is read as a number, a date or a total.
+func TestExportedWorkbookKeepsItsText(t *testing.T) {
+	const query = "SELECT quote(a), quote(b), quote(n) FROM t"
+	db := newDatabase(t)
+	run(t, db, "CREATE TABLE source (a TEXT, b TEXT, n INTEGER)",
+		"INSERT INTO source VALUES ('1,5', '12', 1), ('N/A', '7', 1234567890123456789), ('Total', '19', 1234567890123456790)")
+
+	file := File{Path: filepath.Join(t.TempDir(), "t.xlsx"), Format: "xlsx", Table: "source"}
+	_, err := Export(t.Context(), db, file, noProgress{})
+	must(t, err)
+	exported, err := os.ReadFile(file.Path)
+	must(t, err)
+
+	const want = "'1,5'|'12'|1 'N/A'|'7'|1234567890123456789 'Total'|'19'|1234567890123456790"
+	if got := importText(t, newDatabase(t), "xlsx", string(exported), sheet.Options{}, query); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -47,6 +47,11 @@ func (u uploader) command(database, path, table string, flags ...string) string 
 	return string(u.Plain(append([]string{"database", "import", database, path, "--table", table}, flags...)...))
 }
 
+// refusal runs 'database import', and returns all that it prints, with its exit status.
+func (u uploader) refusal(database, path, table string, flags ...string) string {
+	return u.Outcome(append([]string{"database", "import", database, path, "--table", table}, flags...)...)
+}
+
 const (
 	statementHeader = "Date,Description,Debit,Credit,Fee,Reference\n"
 	january         = statementHeader + "01/14/2026,Rent,\"$1,200.50\",,0,1001\n01/20/2026,Power,$89.90,,2,1002\n"
@@ -61,23 +66,25 @@ func TestThreeMonthsGoIntoOneTable(t *testing.T) {
 
 	for _, db := range allDialects {
 		u.importInConsole(db, first)
-		u.Has(u.preview(db, second), "stores “01004” as “1004”", "<td>1004</td>", "!<td>01004</td>", "Make the column text")
+		u.Has(u.preview(db, second), `drop a part of a value: line 3 ("01004")`, "Make the column text")
+		u.Has(u.importInConsole(db, second, "existing", "add"), "Nothing is imported yet")
+		u.Has(u.upload("/sql/"+db+"/files", second), "Nothing was imported", "widen=Reference=text")
 		u.importInConsole(db, second, "existing", "add", "widen-5", "text:Reference")
 		u.importInConsole(db, third, "existing", "add")
 
-		u.command(db, first, "command", "--as-console")
-		u.command(db, second, "command", "--as-console", "--widen", "Reference=text")
-		u.command(db, third, "command", "--as-console")
+		u.command(db, first, "command")
+		u.command(db, second, "command", "--widen", "Reference=text")
+		u.command(db, third, "command")
 
-		// A script's table has the types of its first file.
+		u.csv(db, `CREATE TABLE script ("Date" date, "Description" text, "Debit" numeric, "Credit" text, "Fee" bigint, "Reference" bigint)`)
 		u.command(db, first, "script")
-		u.Has(u.command(db, second, "script", "--dry-run"), `Credit: line 2 has "$2,500.00", but the table’s column is text`,
-			`Reference: the table changes 1 of its values, such as "01004" in line 3 to "1004"`)
+		u.Has(u.refusal(db, second, "script", "--dry-run"), `--widen "Credit=numeric"`, `--widen "Reference=text"`, "exit status 1")
 		if db == "postgresql" {
 			u.Has(u.preview(db, third, "table", "script"), "Line 2, column “Fee”", "Keep the column bigint", "Make the column numeric", "!replace its rows")
-			u.Has(u.Outcome("database", "import", db, third, "--table", "script"), "Fee: the table refuses line 2", "--widen", "exit status 1")
+			u.Has(u.refusal(db, third, "script"), "Fee: the table refuses line 2", "--widen", "exit status 1")
+			u.Has(u.refusal(db, third, "script", "--dry-run"), "Fee: the table refuses line 2", "exit status 1")
 		}
-		u.command(db, second, "script", "--widen", "Reference=text", "--widen", "Credit=numeric")
+		u.upload("/sql/"+db+"/files", second, "table", "script", "widen", "Reference=text", "widen", "Credit=numeric")
 		u.command(db, third, "script", "--widen", "Fee=numeric", "--parts")
 
 		for _, table := range []string{"page", "command", "script"} {
@@ -93,12 +100,11 @@ func TestHyphenatedShortDatesAreAskedFor(t *testing.T) {
 	file := u.write("page.csv", "day,amount\n31-12-23,1.50\n15-01-24,2.50\n")
 
 	for _, db := range allDialects {
-		u.Has(u.command(db, file, "script"), "warning: day: line 2", "stays text")
-		u.Has(u.command(db, file, "flag", "--as-console"), "warning: day: it stays text", `--column "day=KIND"`)
+		u.Has(u.refusal(db, file, "chosen"), `line 2 ("31-12-23")`, `--column "day=date-dmy"`, "exit status 1")
 		u.Has(u.preview(db, file), "Which date is this?", `value="date-dmy"`, `value="date-ymd"`, `value="text"`)
 		u.Has(u.preview(db, u.write("bank.csv", "code,amount\n77-11-18,1.50\n")), "Which date is this?", `value="text"`)
 
-		u.command(db, file, "chosen", "--as-console", "--column", "day=date-dmy")
+		u.command(db, file, "chosen", "--column", "day=date-dmy")
 		u.importInConsole(db, file, "column-0", "date-dmy")
 		for _, table := range []string{"chosen", "page"} {
 			u.Has(u.csv(db, "SELECT max(day) FROM "+table), "\n2024-01-15")
@@ -114,7 +120,7 @@ func TestEveryOrderThatFitsIsOffered(t *testing.T) {
 		u.importInConsole(db, u.write("page.csv", "day,amount\n2010-05-31,4\n"))
 		file := u.write("page.csv", "day,amount\n10-06-01,1\n10-06-02,2\n")
 
-		u.Has(u.command(db, file, "page", "--as-console", "--dry-run"), "date-dmy or date-mdy or date-ymd")
+		u.Has(u.refusal(db, file, "page", "--dry-run"), "date-dmy or date-mdy or date-ymd")
 		u.Has(u.preview(db, file), "Which date is this?", `value="date-dmy"`, `value="date-mdy"`, `value="date-ymd"`)
 		u.importInConsole(db, file, "existing", "add", "column-0", "date-ymd")
 		u.Has(u.csv(db, "SELECT max(day) FROM page"), "\n2010-06-02")
@@ -129,14 +135,14 @@ func TestISOTimesKeepTheirTAndSaySo(t *testing.T) {
 	records := u.write("records.json", `[{"at": "2020-03-30", "n": 1}, {"at": "2020-03-31T18:00:00", "n": 2}]`)
 
 	for _, db := range allDialects {
-		for _, said := range []string{u.preview(db, file), u.command(db, file, "command", "--as-console"), u.command(db, records, "records")} {
+		for _, said := range []string{u.preview(db, file), u.command(db, file, "command"), u.command(db, records, "records")} {
 			if strings.Contains(said, "may keep the T") == (db == "postgresql") {
 				t.Errorf("%s: %s", db, said)
 			}
 		}
 
 		if db != "postgresql" {
-			u.Has(u.command(db, file, "tried", "--as-console", "--dry-run"), `"2020-03-30" `, ` "2020-03-31T18:00:00"`+"\n")
+			u.Has(u.command(db, file, "tried", "--dry-run"), `"2020-03-30" `, ` "2020-03-31T18:00:00"`+"\n")
 		}
 
 		u.importInConsole(db, file)
@@ -146,21 +152,19 @@ func TestISOTimesKeepTheirTAndSaySo(t *testing.T) {
 	}
 }
 
-func TestScriptsKeepTextAndAreWarned(t *testing.T) {
+func TestCommandReadsLikeTheConsole(t *testing.T) {
 	t.Parallel()
 	u := newPreviewer(t)
 	file := u.write("net.csv", "net,mean,day\n1050.4201680672268,884.5224489795918366,05.01.26\n900,1093.9090909090909092,22.12.25\n")
 	const query = `SELECT substr(CAST(max(net) AS text), 1, 4), substr(CAST(max(mean) AS text), 1, 4), max(day) FROM `
 
 	for _, db := range allDialects {
-		u.Has(u.command(db, file, "plain"), "warning: net: line 2", "warning: mean: line 2", "warning: day: line 2", "--as-console")
-		u.Has(u.csv(db, query+"plain"), "\n900,884.,22.12.25")
-		u.Has(u.command(db, file, "shown", "--as-shown"), "!warning: net", "warning: mean: line 2", "warning: day: line 2")
-		u.Has(u.csv(db, query+"shown"), "\n1050,884.,22.12.25")
-
-		u.Has(u.command(db, file, "flag", "--as-console"), "!stays text")
+		u.command(db, file, "plain")
+		u.command(db, file, "flag", "--as-console", "--all-types")
+		u.Has(u.refusal(db, file, "off", "--all-types=false"), "--column NAME=text", "exit status 2")
+		u.upload("/sql/"+db+"/files", file, "table", "program")
 		u.importInConsole(db, file)
-		for _, table := range []string{"flag", "net"} {
+		for _, table := range []string{"plain", "flag", "program", "net"} {
 			u.Has(u.csv(db, query+table), "\n1050,1093,2026-01-05")
 		}
 
@@ -172,20 +176,22 @@ func TestScriptsKeepTextAndAreWarned(t *testing.T) {
 	}
 }
 
-// A script pays for no whole trial, and is still warned of a value that a trial would not reach.
-func TestScriptsTryOnlyRiskyRows(t *testing.T) {
+// Values are checked in the whole file, and before its first part is committed.
+func TestValuesThatWouldBeCutStopAnImport(t *testing.T) {
 	t.Parallel()
 	u := newUploader(t)
 	const db = "postgresql"
-	u.csv(db, "CREATE TABLE t (zip integer, price numeric(8,2), ratio real, day date)")
+	u.csv(db, "CREATE TABLE t (zip integer, price numeric(8,2), day date)")
 
-	long := u.write("t.csv", "zip\n"+strings.Repeat("1\n", importtrial.MaxRows)+"01067\n")
-	u.Has(u.Outcome("database", "import", db, long, "--table", "t"), fmt.Sprintf(`"01067" in line %d`, importtrial.MaxRows+2), "exit status 1")
-	long = u.write("t.csv", "price\n"+strings.Repeat("1\n", importtrial.MaxRows)+"0.125\n")
-	u.Has(u.command(db, long, "t"), fmt.Sprintf(`"0.125" in line %d to "0.13"`, importtrial.MaxRows+2), "!were checked")
-	u.Has(u.command(db, u.write("t.csv", "price,ratio,day\n0.125,16777217,2026-01-31 10:00\n"), "t"),
-		"price: the table changes", "ratio: the table changes", "day: the table changes")
-	u.Has(u.Outcome("database", "import", db, u.write("t.csv", "zip,town\n1,Ulm\n"), "--table", "t"), `--omit "town"`, "exit status 1")
+	for _, last := range []string{"01067", "pending"} {
+		long := u.write("t.csv", "zip\n"+strings.Repeat("1\n", importtrial.MaxRows)+last+"\n")
+		u.Has(u.refusal(db, long, "t", "--parts"), fmt.Sprintf("line %d (%q)", importtrial.MaxRows+2, last), "exit status 1")
+	}
+	u.Has(u.refusal(db, u.write("t.csv", "day\n2026-01-31 10:00\n"), "t"), `--widen "day=timestamp"`, "exit status 1")
+	u.Has(u.refusal(db, u.write("t.csv", "zip,town\n1,Ulm\n"), "t"), `--omit "town"`, "exit status 1")
+
+	u.command(db, u.write("t.csv", "price\n0.125\n"), "t")
+	u.Has(u.csv(db, "SELECT count(*), sum(price) FROM t"), "\n1,0.13")
 }
 
 func TestPreviewSaysWhatReplacingDoes(t *testing.T) {
@@ -199,7 +205,7 @@ func TestPreviewSaysWhatReplacingDoes(t *testing.T) {
 			INSERT INTO item VALUES (1, 400, 'Oak'), (2, 90, 'Oak'), (3, 35, NULL); INSERT INTO sale VALUES (2)`)
 
 		all := u.write("item.csv", "id,price\n2,95\n1,420\n")
-		u.Has(u.preview(db, all), "Refused rows: 2", "replace its rows", "empties the column “supplier”", "Values that go: 2")
+		u.Has(u.preview(db, all), "with the same key", "empties the column “supplier”", "Values that go: 2")
 		u.Has(u.preview(db, all, replace...), "!would fail", "Values that go: 2", "All rows were tried")
 		u.Has(u.preview(db, u.write("item.csv", "id,price\n1,420\n"), replace...), "The import would fail")
 		u.Has(u.importInConsole(db, all, "existing", "replace", "tried", ""), "Nothing is imported yet", "Values that go: 2")
@@ -213,8 +219,9 @@ func TestOrdinaryFilesNeedNoEditing(t *testing.T) {
 	const db = "postgresql"
 
 	bare := u.write("bare.csv", "01/14/2026,-1250.00,RENT\n01/15/2026,-45.10,FUEL\n01/20/2026,900.00,DEPOSIT\n")
-	u.Has(u.preview(db, bare), "looks like data", `name="no-header"`)
-	u.Has(u.command(db, bare, "lost"), "warning: Line 1", "--no-header")
+	u.Has(u.preview(db, bare), "look like data", `name="no-header"`, `name="header-line" value="1"`)
+	u.Has(u.importInConsole(db, bare), "Nothing is imported yet")
+	u.Has(u.refusal(db, bare, "lost"), "line 1", "--no-header", "exit status 1")
 	u.importInConsole(db, bare, "no-header", "1")
 	u.Has(u.csv(db, "SELECT sum(column_2), min(column_1) FROM bare"), "\n-395.10,2026-01-14")
 	u.csv(db, "CREATE TABLE paid (day date, amount numeric, what text)")
@@ -229,9 +236,9 @@ func TestOrdinaryFilesNeedNoEditing(t *testing.T) {
 
 	born := u.write("born.csv", "born\n3/14/64\n1/30/69\n")
 	u.Has(u.importInConsole(db, born), "Which century?", "Nothing is imported yet")
-	u.Has(u.Outcome("database", "import", db, born, "--table", "born", "--as-console"), `--century "born=past"`, "exit status 1")
+	u.Has(u.Outcome("database", "import", db, born, "--table", "born"), `--century "born=past"`, "exit status 1")
 	u.importInConsole(db, born, "century-0", "past")
-	u.command(db, born, "born", "--as-console", "--century", "past")
+	u.command(db, born, "born", "--century", "past")
 	u.Has(u.csv(db, "SELECT min(born), max(born), count(*) FROM born"), "\n1964-03-14,1969-01-30,4")
 
 	u.csv("sqlite", "CREATE TABLE due (day date)")
@@ -272,7 +279,7 @@ func TestWideningKeepsTheTable(t *testing.T) {
 	u.Has(u.Outcome("database", "import", "sqlite", u.write("t.csv", "n\n1\n"), "--table", "t", "--widen", "n=text"), "foreign keys refer to its table")
 
 	u.csv("postgresql", "CREATE TABLE t (n integer); CREATE VIEW v AS SELECT n FROM t")
-	u.Has(u.command("postgresql", u.write("t.csv", "n\n1\n"), "t", "--widen", "n=text", "--dry-run"), "would fail: cannot alter type")
+	u.Has(u.refusal("postgresql", u.write("t.csv", "n\n1\n"), "t", "--widen", "n=text", "--dry-run"), "would fail: cannot alter type")
 }
 
 func TestFilesHaveTheChosenZone(t *testing.T) {
@@ -290,7 +297,7 @@ func TestFilesHaveTheChosenZone(t *testing.T) {
 
 		u.Has(u.preview(db, file, "zone", "Europe/Berlin"), "<td>2026-01-31 23:30:00+01", "taken as Europe/Berlin", "!Values that change")
 		u.importInConsole(db, file, "zone", "Europe/Berlin")
-		u.command(db, file, "shift", "--zone", "Europe/Berlin")
+		u.command(db, file, "shift", "--zone", "Europe/Berlin", "--existing", "add")
 		u.Has(u.Get("/sql/"+db+"/export?format=csv&table=shift"), "2026-01-31 22:30", "2026-07-01 07:00", "!23:30")
 		u.Has(u.Get("/sql/"+db+"/export?format=csv&table=shift&zone=Europe/Berlin"), "2026-01-31 23:30:00+01", "2026-07-01 09:00:00+02")
 
@@ -366,7 +373,7 @@ func TestTrialCallsNoWebhookAndSendsNoMail(t *testing.T) {
 	tried := u.write("guest.csv", "name\nTried\n")
 	u.Has(u.preview(db, tried), "All rows were tried")
 	u.Has(u.command(db, tried, "guest", "--dry-run"), "all rows were tried")
-	u.Has(u.command(db, u.write("guest.csv", "name,fee\nKept,0.125\n"), "guest"), "the table changes") // a trial has told that
+	u.command(db, u.write("guest.csv", "name\nKept\n"), "guest")
 	u.csv(db, "INSERT INTO guest VALUES ('Last')")
 
 	for _, name := range []string{"Kept", "Last"} {
@@ -395,7 +402,7 @@ func TestDryRunNeedsOnlyTheRightToRead(t *testing.T) {
 	u.csv("shop", "CREATE TABLE t (n integer)")
 
 	dryRun := "database import shop " + u.write("t.csv", "n\n1\n0.5\n") + " --table t --dry-run"
-	u.Run(dryRun, `"read_as":"decimal-point"`, `"refused":1`, `"column":"n"`)
+	u.Has(u.Outcome(strings.Fields(dryRun+" --json")...), `"read_as":"decimal-point"`, `"refused":1`, `"column":"n"`, "exit status 1")
 	u.Run(dryRun+" --insecure --password-stdin --user "+reader+" --connect "+n.Listen["sql"],
 		`"read_as":"decimal-point"`, `"not_tried":"permission denied`)
 }
@@ -466,18 +473,6 @@ func TestJSONInStringsStaysJSON(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestWrittenDatesInJSONGetAWarning(t *testing.T) {
-	t.Parallel()
-	u := newUploader(t)
-	const db = "postgresql"
-	file := u.write("film.json", `[{"shown": "Jun 12 1998"}, {"shown": "Jan 5 2001"}]`)
-
-	u.Has(u.preview(db, file), `has "Jun 12 1998", but the column stays text`, `value="date-mdy"`)
-	u.Has(u.command(db, file, "plain"), `warning: shown: line 1 has "Jun 12 1998"`, `--column "shown=KIND"`)
-	u.Has(u.command(db, file, "film", "--column", "shown=date-mdy"), "!stays text")
-	u.Has(u.csv(db, "SELECT max(shown) FROM film"), "\n2001-01-05")
 }
 
 var (

@@ -50,7 +50,7 @@ func (u uploader) upload(page, path string, pairs ...string) string {
 	return u.Read(u.Client.Post(u.URL(page), form.FormDataContentType(), &body))
 }
 
-var proposed = regexp.MustCompile(`name="(confirmed|into)" value="([^"]*)"|` +
+var proposed = regexp.MustCompile(`name="(confirmed|into|shape)" value="([^"]*)"|` +
 	`name="((?:column|values)-\d+)"[^>]*>\s*(?:<option[^<]*</option>\s*)*?<option[^>]* value="([^"]*)" selected`)
 
 // importInConsole accepts what the preview proposes, and adds some answers.

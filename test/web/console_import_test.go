@@ -36,6 +36,9 @@ func TestBrowserImportPreview(t *testing.T) {
 		s.Do("answer "+field, chromedp.SetValue(field, value))
 		s.Text(then)
 	}
+	s.Text(`drop a part of a value: line 2 ("01004")`)
+	answer("#widen-2", "text:reference", "Which century?")
+	s.Until(`document.querySelector("#column-2").value === "text"`)
 	answer("#century-0", "past", "no column “branch”")
 	answer("#column-3", "omit", "Line 3, column “fee”")
 	s.Text("Replacing empties the column “payer”")
@@ -43,7 +46,6 @@ func TestBrowserImportPreview(t *testing.T) {
 	s.Shots("console-trial")
 
 	answer("#widen-1", "numeric:fee", "1999-02-20")
-	s.Do("answer the reference", chromedp.SetValue("#widen-2", "text:reference"))
 	s.Until(`document.querySelector(".result td:nth-child(3)").textContent === "01004"`)
 	s.click("[value=add]")
 	s.click(".review .primary")
@@ -86,12 +88,12 @@ func TestBrowserImportZone(t *testing.T) {
 	s.expect("SELECT at::text FROM shift", "[[2026-02-01 07:30:00+00]]")
 }
 
-// The preview proposes the longest list of a JSON file, follows another choice, and says what would spoil a sum.
+// The preview asks for the list of a JSON file, follows each choice, and asks about a word among numbers.
 func TestBrowserImportOfAList(t *testing.T) {
 	t.Parallel()
 	n, _ := harness.NewTLSNode(t, "--resolver", "off")
 	n.Command("", "database", "add", "shop", "--dialect", "sqlite", "--owner", "admin@"+domain)
-	n.Command("", "sql", "-d", "shop", "-c", "CREATE TABLE orders (id integer, total real); INSERT INTO orders VALUES (1, 59.5)")
+	n.Command("", "sql", "-d", "shop", "-c", "CREATE TABLE orders (id integer, total real); INSERT INTO orders VALUES (4, 59.5)")
 
 	file := filepath.Join(t.TempDir(), "orders.json")
 	answer := `{"links": [{"rel": "next"}], "orders": [{"id": 1, "total": 59.5}, {"id": 2, "total": "open"}, {"id": 3, "total": 120}]}`
@@ -103,17 +105,20 @@ func TestBrowserImportOfAList(t *testing.T) {
 	s.Open("/sql/shop/files")
 	s.LogIn("admin@"+domain, password)
 	s.Do("import", chromedp.SetUploadFiles("[name=file]", []string{file}), browser.Click("#import .primary"))
-	s.Text(`Correct line 2 ("open")`)
-	s.Text("added again: 1")
+	s.Text("more than just one list")
 	s.Accessible(s.axe, "console-list")
 	s.Shots("console-list")
 
-	s.Do("choose the links", chromedp.SetValue("#list", "key:links"))
+	s.Do("choose the links", chromedp.SetValue("#list", "links"))
 	s.Text("no column “rel”")
-	s.Do("choose the orders", chromedp.SetValue("#list", "key:orders"))
-	s.Text("added again: 1")
+	s.Do("choose the orders", chromedp.SetValue("#list", "orders"))
+	s.Text(`among the values: line 2 ("open")`)
+	s.Do("choose numbers", chromedp.SetValue("#column-1", "decimal-point"))
+	s.Text("Refused rows: 1")
+	s.click("#skip-invalid")
+	s.Text("will be skipped: 1")
 	s.click("[value=add]")
 	s.click(".review .primary")
-	s.Text("Rows imported: 3.")
-	s.expect("SELECT count(*), sum(id) FROM orders", "[[4 7]]")
+	s.Text("2 imported")
+	s.expect("SELECT count(*), sum(id) FROM orders", "[[3 8]]")
 }

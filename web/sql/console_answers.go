@@ -68,7 +68,7 @@ func (r *review) answeredOptions() (o sheet.Options, changed bool) {
 		switch reading := sheet.Reading(r.answer("column", i)); {
 		case reading == omitted:
 			o.Omit = append(o.Omit, c.Name)
-		case reading != "" && (reading != c.Reading || r.asks(c)):
+		case reading != "" && (reading != c.Reading || asks(c, r.asked)):
 			o.Columns[c.Name] = reading
 		}
 		if century := r.answer("century", i); century != "" {
@@ -87,8 +87,8 @@ func (r *review) answeredOptions() (o sheet.Options, changed bool) {
 
 // asks reports whether the user must choose a column's reading. A page can ask without stopping anything, so it also
 // does that where a command would take 1.250 as COPY does, or keep a telephone number as text.
-func (r *review) asks(c sheet.Column) bool {
-	return c.Reason == sheet.Ambiguous || slices.ContainsFunc(r.asked, func(q sheet.Question) bool {
+func asks(c sheet.Column, questions sheet.Questions) bool {
+	return c.Reason == sheet.Ambiguous || slices.ContainsFunc(questions, func(q sheet.Question) bool {
 		return q.Column == c.Name && q.Kind != sheet.AskUnknown && q.Kind != sheet.AskCentury
 	})
 }

@@ -130,7 +130,7 @@ type reviewedReading struct {
 // Column returns what the page shows of a column.
 func (r *review) Column(i int) reviewedColumn {
 	c := reviewedColumn{Column: r.Columns[i], Readings: r.readings(i), Values: asShown}
-	c.Asks = r.asks(c.Column)
+	c.Asks = asks(c.Column, r.asked)
 	c.Stops = r.Stops(c.Name)
 	c.Stored = asStored + url.QueryEscape(c.Name)
 	if !c.Asks {

@@ -239,8 +239,14 @@ func (r *review) confirms(ctx context.Context, path string) bool {
 
 	o.SkipTotals, o.KeepAllRows, o.List = false, false, ""
 	shown, err := inspect(ctx, path, o)
-	return err == nil && token == layoutToken(shown) && slices.EqualFunc(shown.Columns, r.Columns,
-		func(a, b sheet.Column) bool { return a.Reading == b.Reading })
+	if err != nil || token != layoutToken(shown) {
+		return false
+	}
+
+	before, now := shown.Questions(), r.Questions()
+	return slices.EqualFunc(shown.Columns, r.Columns, func(a, b sheet.Column) bool {
+		return a.Reading == b.Reading && asks(a, before) == asks(b, now) // or else a proposal would count as an answer
+	})
 }
 
 // inspect detects the layout of an uploaded CSV file or workbook. When ctx ends, it closes the file to

@@ -35,8 +35,13 @@ const maxDepth = 100
 // unpackedLimit returns how many bytes a file of some size may unpack to.
 func unpackedLimit(size int64) int64 { return min(maxElement+maxExpansion*size, maxUnpacked) }
 
+// Trivet is the Application of the workbooks that Trivet exports. A spreadsheet that saves one writes its own name.
+const Trivet = "Trivet"
+
 // Workbook is an open file.
 type Workbook struct {
+	Application string // that has saved it; may be empty
+
 	sheets   []Sheet
 	archive  *zip.Reader
 	texts    []string
@@ -64,6 +69,11 @@ func Open(file io.ReaderAt, size int64) (*Workbook, error) {
 	main := top.target("officeDocument")
 	if err != nil || !strings.HasSuffix(main, ".xml") {
 		return nil, errNoWorkbook
+	}
+
+	var properties struct{ Application string }
+	if w.decode(top.target("extended-properties"), &properties) == nil { // they are optional
+		w.Application = properties.Application
 	}
 
 	parts, err := w.relationships(main)

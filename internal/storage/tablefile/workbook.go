@@ -15,6 +15,7 @@ import (
 
 	"trivet/internal/base/csvfile"
 	"trivet/internal/base/lazyregexp"
+	"trivet/internal/base/xlsx"
 	"trivet/storage/database"
 )
 
@@ -129,6 +130,10 @@ func problemOf(text string) string {
 func (w *Workbook) Flush() error {
 	// Without a directory, the library makes no temporary file, which encryption at rest would not cover.
 	file := excelize.NewFile(excelize.Options{TmpDir: os.DevNull})
+	if err := file.SetAppProps(&excelize.AppProperties{Application: xlsx.Trivet}); err != nil { // an import then keeps text
+		return err
+	}
+
 	stream, err := w.begin(file)
 	if err != nil {
 		return err
