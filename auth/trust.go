@@ -7,8 +7,9 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+	"unicode/utf8"
 
-	"trivet/internal/base/pemtext"
+	"trivet/format/pemtext"
 )
 
 // ClientTLS returns a TLS configuration that trusts the PEM certificates in authorities, or the
@@ -17,6 +18,11 @@ func ClientTLS(authorities string) (*tls.Config, error) {
 	if authorities == "" {
 		return &tls.Config{}, nil
 	}
+	// Releases up to 0.7.0 stored a file in UTF-16 with its zero bytes, and with U+FFFD for its byte order mark.
+	if utf8.ValidString(authorities) {
+		authorities = strings.NewReplacer("\x00", "", "\ufffd", "").Replace(authorities)
+	}
+
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(pemtext.Clean([]byte(authorities))) {
 		return nil, errors.New("the CA is not a certificate in PEM")

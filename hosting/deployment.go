@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/format/textfile"
 	"trivet/hosting/archive"
 	"trivet/hosting/rules"
 	"trivet/hosting/static"
@@ -37,6 +38,8 @@ type Deployment struct {
 	// Refusal is set if an upload of these files must be refused because it contains server code
 	// that would not run. A deployment stored by an earlier release is served without that code.
 	Refusal error
+	// Ambiguous is set if an upload must be refused because a rules file is not UTF-8. A stored one is served.
+	Ambiguous error
 	// Notes tell the deployer about files that have no effect.
 	Notes []string
 
@@ -117,6 +120,10 @@ func parse[T any](
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
+	}
+
+	if _, err := textfile.DecodeSecret(text); err != nil {
+		d.Ambiguous = fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }

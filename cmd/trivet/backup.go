@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"trivet/backup"
 	"trivet/cmd/trivet/cli"
+	"trivet/format/textfile"
 	"trivet/node/backups"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -246,7 +246,7 @@ func readIdentity(path string) (backup.Keys, error) {
 		return backup.Keys{}, nil
 	}
 
-	text, err := os.ReadFile(path)
+	text, err := textfile.ReadFile(path)
 	if err != nil {
 		return backup.Keys{}, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/format/textfile"
 	"trivet/internal/feature/encryption"
 	"trivet/node/backups"
 	"trivet/node/config"
@@ -106,7 +107,7 @@ func (c backupCommands) drillDefault(ctx context.Context, o drillOptions) (resul
 
 	var key []byte
 	if o.Identity != "" {
-		if key, err = os.ReadFile(o.Identity); err != nil {
+		if key, err = textfile.ReadFile(o.Identity); err != nil {
 			return result, err
 		}
 	}

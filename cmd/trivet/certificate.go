@@ -3,13 +3,13 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/format/textfile"
 	"trivet/node/certs"
 	"trivet/node/control"
 )
@@ -69,12 +69,12 @@ func (c certificateCommands) certificateRemove(cmd *cobra.Command, args []string
 }
 
 func (c certificateCommands) certificateImport(cmd *cobra.Command, args []string) error {
-	certificate, err := os.ReadFile(args[0])
+	certificate, err := textfile.ReadFile(args[0])
 	if err != nil {
 		return err
 	}
 
-	key, err := os.ReadFile(args[1])
+	key, err := textfile.ReadFile(args[1])
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/format/textfile"
 	"trivet/node/certs"
 	"trivet/node/clock"
 	"trivet/node/control"
@@ -94,7 +94,7 @@ func readRoots(path string) (*string, error) {
 		return &path, nil
 	}
 
-	data, err := os.ReadFile(path)
+	data, err := textfile.ReadFile(path)
 	if err == nil && len(data) == 0 { // an empty value would remove the configured roots
 		err = fmt.Errorf("--root: %s is empty; give a file of PEM certificates", path)
 	}

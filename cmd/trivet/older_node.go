@@ -23,11 +23,13 @@ type addedFlags struct {
 // laterFlags has the releases after 0.7.0, the newest first. TestNewFlagsAreListed keeps it complete.
 // The client of the control socket refuses earlier nodes.
 var laterFlags = []addedFlags{{"0.8.0", map[string]string{
-	"account import":  "charset as-shown",
-	"alias import":    "charset",
-	"calendar import": "charset",
-	"contact import":  "charset",
-	"switch check":    "charset",
+	"account import":     "charset as-shown",
+	"alias import":       "charset",
+	"calendar import":    "charset",
+	"addressbook import": "charset",
+	"sieve set":          "charset",
+	"sieve test":         "charset",
+	"switch check":       "charset",
 }}}
 
 // refuseIgnoredFlags fails if the running node would ignore a flag of the command.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
+	"trivet/format/textfile"
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/storage/question"
 	"trivet/node/config"
@@ -38,6 +40,7 @@ type sqlOptions struct {
 	connect      string // HOST:PORT of an sql listener; empty: the local node
 	user         string
 	insecure     bool
+	charset      string // of scripts that are not UTF-8
 }
 
 func (c databaseCommands) sqlCommand() *cobra.Command {
@@ -49,6 +52,7 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 	flags.StringVar(&o.dialect, "dialect", "", "with -d mail: sqlite, auto, or postgresql, whose LIKE heeds case")
 	flags.StringArrayVarP(&o.commands, "command", "c", nil,
 		"statements to run, instead of reading standard input; may be repeated")
+	flags.StringVar(&o.charset, "charset", "", "for a script that is not UTF-8: such as windows-1252")
 	flags.StringVar(&o.query, "query", "", "built-in query on mail; list: show them all")
 	flags.StringArrayVar(&o.set, "set", nil,
 		"with --query: PARAMETER=VALUE, or account=ADDRESS; may be given several times")
@@ -209,10 +213,22 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 		return fmt.Errorf("the statements are more than %d MiB; import them in parts",
 			maxSQLScript>>20)
 	}
-	if err := s.run(ctx, string(text)); err != nil {
+	if err := s.runFile(ctx, text); err != nil {
 		return err
 	}
 	return s.checkCommitted()
+}
+
+// runFile runs the statements of a saved file.
+func (s *sqlShell) runFile(ctx context.Context, file []byte) error {
+	text, err := textfile.Convert(file, s.options.charset)
+	if err != nil {
+		return err
+	}
+	if bytes.IndexByte(text, 0) >= 0 {
+		return textfile.ErrBinary
+	}
+	return s.run(ctx, string(text))
 }
 
 // checkCommitted fails if a script has ended within a transaction, which closing the connection rolls back.

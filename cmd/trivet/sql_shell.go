@@ -119,7 +119,7 @@ func (s *sqlShell) runMetaCommand(ctx context.Context, words []string) error {
 		if err != nil {
 			return err
 		}
-		return s.run(ctx, string(text))
+		return s.runFile(ctx, text)
 	case `\q`:
 		if argument == "" {
 			return nil // the interactive loop handles quitting

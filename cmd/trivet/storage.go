@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 
 	"trivet/backup"
 	"trivet/cmd/trivet/cli"
+	"trivet/format/textfile"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/health"
@@ -134,7 +134,7 @@ func tierRepairCommand(c *cli.Invocation) *cobra.Command {
 		}
 
 		if *identity != "" {
-			key, err := os.ReadFile(*identity)
+			key, err := textfile.ReadFile(*identity)
 			if err != nil {
 				return err
 			}

@@ -116,6 +116,12 @@ func Unchecked(file io.Reader) (*Reader, error) {
 // stored without a check, and must go on working.
 func Unmarked(file io.Reader) io.Reader { return decode(file, transform.Nop, transform.Nop) }
 
+// Unmark is like [Unmarked] for a file in memory.
+func Unmark(file []byte) []byte {
+	text, _ := io.ReadAll(Unmarked(bytes.NewReader(file))) // neither can fail
+	return text
+}
+
 // peekMark returns the charset that a file's byte order mark declares, or "", and a reader of the whole file.
 func peekMark(file io.Reader) (io.Reader, string) {
 	whole := bufio.NewReaderSize(file, HeadSize)

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"trivet/format/textfile"
 )
 
 const (
@@ -108,7 +110,7 @@ func (s *Server) fetch(ctx context.Context, source string) (string, error) {
 	if len(text) > maxListBytes {
 		return "", fmt.Errorf("the list is larger than %d MiB", maxListBytes>>20)
 	}
-	return string(text), err
+	return string(textfile.Unmark(text)), err
 }
 
 func (s *Server) open(ctx context.Context, source string) (io.ReadCloser, error) {

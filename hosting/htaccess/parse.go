@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/format/textfile"
 	"trivet/internal/base/lazyregexp"
 )
 
@@ -75,7 +76,7 @@ func Read(r io.Reader) *File {
 	}
 
 	p := parser{file: File{cost: len(text)}, scopes: []scope{{}}}
-	for line := range strings.Lines(lineEnds.Replace(string(text))) {
+	for line := range strings.Lines(lineEnds.Replace(string(textfile.Unmark(text)))) {
 		p.take(strings.TrimSpace(line))
 		if len(p.file.named) > maxSections {
 			return unreadable(fmt.Errorf("it has more than %d Files sections", maxSections))
@@ -86,6 +87,7 @@ func Read(r io.Reader) *File {
 	return &p.file
 }
 
+// lineEnds also drops the byte order marks of joined files, which would hide a directive.
 var lineEnds = strings.NewReplacer("\ufeff", "", "\\\r\n", "", "\\\n", "", "\r", "\n")
 
 func unreadable(cause error) *File { return &File{fault: cause, cost: maxBytes} }

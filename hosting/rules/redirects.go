@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"trivet/format/textfile"
 )
 
 // Redirects is a _redirects file: lines of FROM [KEY=VALUE…] TO [STATUS[!]].
@@ -69,7 +71,7 @@ const maxLines = 2500
 
 // eachLine calls read for each line that is neither empty nor a comment.
 func eachLine(text []byte, read func(string) error) error {
-	lines := strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n")
+	lines := strings.Split(string(textfile.Unmark(text)), "\n")
 	if len(text) > MaxBytes || len(lines) > maxLines {
 		return fmt.Errorf("more than %d bytes or %d lines", MaxBytes, maxLines)
 	}

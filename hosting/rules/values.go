@@ -12,6 +12,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/pelletier/go-toml/v2"
 
+	"trivet/format/textfile"
 	"trivet/internal/base/tomlflag"
 )
 
@@ -23,7 +24,12 @@ func Decode(text []byte, v any) error {
 	if len(text) > MaxBytes {
 		return fmt.Errorf("more than %d bytes", MaxBytes)
 	}
-	err := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields().Decode(v)
+	text, err := textfile.DecodeSecret(text)
+	if err != nil {
+		return err
+	}
+
+	err = toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields().Decode(v)
 	if unknown, ok := errors.AsType[*toml.StrictMissingError](err); ok {
 		line, _ := unknown.Errors[0].Position()
 		return fmt.Errorf("line %d: unknown key %s", line,

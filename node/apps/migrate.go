@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/format/textfile"
 	"trivet/hosting"
 	"trivet/internal/app/d1"
 	"trivet/internal/base/lazyregexp"
@@ -224,15 +225,16 @@ func (e *environment) plan(ctx context.Context, d *hosting.Deployment, postgreSQ
 }
 
 func (p *plan) addMigration(ctx context.Context, name, script, done string, deployment int) error {
-	script = strings.ReplaceAll(strings.TrimPrefix(script, "\ufeff"), "\r\n", "\n")
+	_, ambiguous := textfile.Decode([]byte(script)) // which must not stop a site whose migration has run
+	script = strings.ReplaceAll(string(textfile.Unmark([]byte(script))), "\r\n", "\n")
 	switch hash := fmt.Sprintf("%x", sha256.Sum256([]byte(script))); {
 	case done == hash:
 		return nil
 	case done != "":
 		return notDeployed(fmt.Errorf("%s%s has changed since it ran here; "+
 			"restore it, and put the change into a new file", MigrationFolder, name))
-	case strings.ContainsRune(script, 0):
-		return notDeployed(fmt.Errorf("%s%s is not in UTF-8", MigrationFolder, name))
+	case ambiguous != nil || strings.ContainsRune(script, 0):
+		return notDeployed(fmt.Errorf("%s%s: %w", MigrationFolder, name, cmp.Or(ambiguous, textfile.ErrBinary)))
 	default:
 		p.add(name, addRecord, name, hash, int64(deployment))
 	}

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
 	"trivet/backup"
+	"trivet/format/textfile"
 	"trivet/node/config"
 	"trivet/node/control"
 )
@@ -143,7 +143,7 @@ func (s *Scheduler) tryDrills(ctx context.Context, in DrillSchedule) error {
 func (s *Scheduler) scheduledDrill(ctx context.Context, in DrillSchedule) (_ Drill, err error) {
 	var key []byte
 	if in.Identity != "" {
-		if key, err = os.ReadFile(in.Identity); err != nil {
+		if key, err = textfile.ReadFile(in.Identity); err != nil {
 			return Drill{}, err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/base/pemtext"
+	"trivet/format/pemtext"
 	"trivet/node/control"
 	"trivet/storage"
 )

@@ -5,7 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 
-	"trivet/internal/base/pemtext"
+	"trivet/format/pemtext"
 	"trivet/storage"
 )
 

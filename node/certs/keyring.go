@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"trivet/internal/base/pemtext"
+	"trivet/format/pemtext"
 	"trivet/internal/mail/opportunistic"
 	"trivet/node/clock"
 	"trivet/node/config"

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"time"
 
-	"trivet/internal/base/pemtext"
+	"trivet/format/pemtext"
 	"trivet/node/cluster"
 	"trivet/node/pki"
 	"trivet/storage"

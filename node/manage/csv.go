@@ -42,7 +42,10 @@ type strictImport struct {
 func (in strictImport) readsHashes() bool   { return in.Hashes == nil || *in.Hashes }
 func (in strictImport) readsUserList() bool { return in.UserList == nil || *in.UserList }
 
-func (d *Directory) importAccounts(ctx context.Context, in strictImport) (Provisioned, error) {
+func (d *Directory) importAccounts(ctx context.Context, in strictImport) (_ Provisioned, err error) {
+	if in.CSV, err = in.text(); err != nil {
+		return Provisioned{}, control.Invalid(opProvision, "%v", err)
+	}
 	all, h, err := in.rows()
 	if err != nil {
 		return Provisioned{}, control.Invalid(opProvision, "%v", err)
@@ -166,6 +169,9 @@ func isMask(cell string) bool { return strings.Trim(cell, "*•● ") == "" }
 // Accounts returns the rows that can be parsed; an import changes no other accounts. Unless
 // SkipInvalid is set, it also returns an error for the first invalid row.
 func (in ImportRequest) Accounts() (readable []Wanted, err error) {
+	if in.CSV, err = in.text(); err != nil {
+		return nil, err
+	}
 	all, _, err := strictImport{ImportRequest: in}.rows()
 	for _, w := range all {
 		if w.problem == nil {
@@ -179,9 +185,6 @@ func (in ImportRequest) Accounts() (readable []Wanted, err error) {
 
 // rows parses the CSV file. Errors never quote a cell, because a misplaced one may be a password.
 func (in strictImport) rows() (all []Wanted, h header, err error) {
-	if in.CSV, err = in.text(); err != nil {
-		return nil, h, err
-	}
 	r, h, err := findHeader(in.CSV)
 	if err != nil {
 		return in.passwdRows(err)

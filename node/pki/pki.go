@@ -9,7 +9,7 @@ import (
 	"math/big"
 	"time"
 
-	"trivet/internal/base/pemtext"
+	"trivet/format/pemtext"
 )
 
 // NewKey generates an ECDSA P-256 key.

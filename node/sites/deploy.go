@@ -141,7 +141,7 @@ func (s *Service) examine(ctx context.Context, site *storage.Site, source *uploa
 		return fs.ReadFile(source, path)
 	})
 	if err == nil {
-		err = d.Refusal
+		err = cmp.Or(d.Refusal, d.Ambiguous)
 	}
 	if err == nil {
 		err = d.CheckHtaccess(site, source)

@@ -19,6 +19,7 @@ func (t *trial) defaults(ctx context.Context, original datadir.Dir) error {
 	}
 
 	t.report("heartbeat was not checked", t.absentHeartbeat(original))
+	t.ownCertificate(original)
 	if err := t.logins(ctx, original); err != nil {
 		return err
 	}

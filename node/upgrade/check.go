@@ -15,6 +15,7 @@ import (
 	"filippo.io/age"
 
 	"trivet/backup"
+	"trivet/format/textfile"
 	"trivet/internal/feature/encryption"
 	"trivet/internal/storage/reserve"
 	"trivet/node/backups"
@@ -117,7 +118,7 @@ func (u *Upgrade) keysOfCopy() (backup.Keys, error) {
 		return backup.Keys{}, errors.New("this node is encrypted, so the copy of its state needs a key: " +
 			"give --identity with a file from 'trivet backup key'")
 	}
-	text, err := os.ReadFile(u.Identity)
+	text, err := textfile.ReadFile(u.Identity)
 	if err != nil {
 		return backup.Keys{}, err
 	}

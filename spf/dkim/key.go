@@ -16,7 +16,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/base/pemtext"
+	"trivet/format/pemtext"
 )
 
 // Sizes of RSA keys in bits. Verifiers must reject keys below 1024 (RFC 8301 section 3.2), and keys

@@ -59,7 +59,7 @@ func TestMailReachesItsRecipients(t *testing.T) {
 			}`), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		s.Command("", "sieve", "import", "ida@"+domain, dir)
+		s.Command("", "sieve", "import", "ida@"+domain, dir, "--charset", "windows-1252")
 		s.Has(string(s.Plain("sieve", "show", "ida@"+domain, "dovecot.orig")), "für Ida")
 		shop := d
 		shop.Address = "help+shop@" + domain

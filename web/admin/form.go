@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"errors"
 	"io"
 	"math"
 	"mime/multipart"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/format/textfile"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -23,7 +25,7 @@ type form struct {
 
 func (f form) text(name string) string { return strings.TrimSpace(f.Get(name)) }
 
-// file returns the content of a required upload.
+// file returns the text of a required upload.
 func (f form) file(name string) (string, error) {
 	text, err := f.optional(name)
 	if err == nil && text == "" {
@@ -32,8 +34,22 @@ func (f form) file(name string) (string, error) {
 	return text, err
 }
 
-// optional returns the content of an upload, or "" if there is none.
+// optional returns the text of an uploaded key or the like, or "" if there is none.
 func (f form) optional(name string) (string, error) {
+	content, err := f.upload(name)
+	if err != nil {
+		return "", err
+	}
+
+	text, err := textfile.DecodeSecret([]byte(content))
+	if ambiguous, ok := errors.AsType[*textfile.Error](err); ok {
+		return "", web.Refusal(storage.KindInvalid, "charset.save", ambiguous.Lines[0].Number)
+	}
+	return string(text), err
+}
+
+// upload returns the content of an upload, or "" if there is none.
+func (f form) upload(name string) (string, error) {
 	if f.files == nil || len(f.files.File[name]) == 0 {
 		return "", nil
 	}

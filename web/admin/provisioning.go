@@ -39,7 +39,7 @@ func importAction(dryRun bool) action {
 // accountsFile returns the uploaded or pasted accounts. It keeps an upload in the form, so that it can be
 // applied after a dry run: a browser cannot refill a file input.
 func accountsFile(f form) ([]byte, error) {
-	upload, err := f.optional("file")
+	upload, err := f.upload("file")
 	if err != nil {
 		return nil, err
 	}

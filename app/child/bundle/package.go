@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/tailscale/hujson"
+
+	"trivet/format/textfile"
 )
 
 // npmPackage is a package.json. Published packages have values of any type in these fields.
@@ -66,7 +68,7 @@ func upwards(dir string) iter.Seq[string] {
 func (t *tree) readJSON(name string, into any) error {
 	text, err := t.read(name)
 	if err == nil {
-		text, err = hujson.Standardize(append(bytes.TrimPrefix(text, []byte("\ufeff")), '\n'))
+		text, err = hujson.Standardize(append(textfile.Unmark(text), '\n')) // a package's author cannot be asked
 	}
 	if err == nil {
 		err = json.Unmarshal(text, into)

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/format/textfile"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/storage"
@@ -63,7 +64,10 @@ func (c addressCommands) vacationSetCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		text, err := io.ReadAll(io.LimitReader(c.In, storage.MaxVacationText+1))
+		text, err := io.ReadAll(io.LimitReader(textfile.Unmarked(c.In), storage.MaxVacationText+1))
+		if err == nil && len(text) <= storage.MaxVacationText { // the node refuses a longer one
+			text, err = textfile.Decode(text)
+		}
 		if err != nil {
 			return fmt.Errorf("read the text from standard input: %w", err)
 		}

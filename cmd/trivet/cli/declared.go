@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"trivet/format/textfile"
 	"trivet/node/config"
 	"trivet/node/control"
 )
@@ -196,10 +197,13 @@ func (c *Invocation) value(p parameter, text string) (any, error) {
 		return secret, err
 	case p.is("file") && text != "":
 		data, err := c.readFile(text)
-		if p.kind() == reflect.String {
-			return string(data), err
+		if err != nil || p.kind() != reflect.String {
+			return data, err
 		}
-		return data, err
+		if data, err = textfile.DecodeSecret(data); err != nil {
+			return nil, fmt.Errorf("%s: %w", text, err)
+		}
+		return string(data), nil
 	case p.is("verbatim"):
 		return text, nil
 	case p.is("lower"):

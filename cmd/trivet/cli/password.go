@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/auth"
+	"trivet/format/textfile"
 	"trivet/internal/auth/weak"
 	"trivet/internal/base/durable"
 	"trivet/node/config"
@@ -54,7 +56,10 @@ func (c *Invocation) TakePassword(address string, fromStdin bool) (password, mad
 
 // ReadPassword reads a one-line password from in and strips the line ending.
 func ReadPassword(in io.Reader) (string, error) {
-	data, err := io.ReadAll(io.LimitReader(in, auth.MaxPasswordLength+3))
+	data, err := io.ReadAll(io.LimitReader(textfile.Unmarked(in), auth.MaxPasswordLength+3))
+	if err == nil && len(data) < auth.MaxPasswordLength+3 { // the caller refuses a longer one
+		data, err = textfile.DecodeSecret(data)
+	}
 	if err != nil {
 		return "", fmt.Errorf("read the password from standard input: %w", err)
 	}
@@ -75,12 +80,19 @@ func (c *Invocation) ReadPasswordLine() (string, error) {
 	for len(line) <= maxPasswordLine {
 		n, err := c.In.Read(one)
 		if n == 1 && one[0] == '\n' || n == 0 && errors.Is(err, io.EOF) && len(line) > 0 {
-			return strings.TrimSuffix(string(line), "\r"), nil
+			text, err := textfile.DecodeSecret(line)
+			if err != nil {
+				return "", fmt.Errorf("read the password: %w", err)
+			}
+			return strings.TrimSuffix(string(text), "\r"), nil
 		}
 		if err != nil {
 			return "", fmt.Errorf("read the password: %w", err)
 		}
 		line = append(line, one[:n]...)
+		if len(line) == 2 && len(textfile.Unmark(line)) == 0 { // in UTF-16, lines end otherwise
+			c.In, line = textfile.Unmarked(io.MultiReader(bytes.NewReader(line), c.In)), nil
+		}
 	}
 	return "", config.Usagef("the password is longer than %d bytes", maxPasswordLine)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/format/textfile"
 	sieveadmin "trivet/internal/mail/sieve/part"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/node/control"
@@ -44,6 +45,7 @@ func importCommand(c *cli.Invocation) *cobra.Command {
 		"`file` of the active script or its link; default: .dovecot.sieve")
 	flags.StringVar(&im.from.Global, "global", "", "`directory` of the scripts for include :global")
 	flags.StringArrayVar(&im.from.Skip, "skip", nil, "leave out the script of this `name`; may be repeated")
+	flags.StringVar(&im.from.Charset, "charset", "", "for scripts that are not UTF-8: such as windows-1252")
 	flags.BoolVar(&im.replace, "replace", false, "replace differing scripts, and which one is active")
 	flags.BoolVar(&im.result.DryRun, "dry-run", false, "only check the scripts")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -122,7 +124,7 @@ func (im *importer) compare(ctx context.Context, s scripts.Script) error {
 	switch stored, err := sieveadmin.Get.Ask(ctx, im.node, im.named(s.Name)); {
 	case err != nil:
 		return err
-	case stored.Source == source:
+	case string(textfile.Unmark([]byte(stored.Source))) == source:
 		im.result.Already = append(im.result.Already, s.Name)
 	case !im.replace:
 		return fmt.Errorf("the account has a different script %q; --replace overwrites it", s.Name)

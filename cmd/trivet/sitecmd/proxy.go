@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/format/textfile"
 	"trivet/node/control"
 	"trivet/node/sites"
 )
@@ -39,7 +39,7 @@ func (c siteCommands) proxyOnCommand() *cobra.Command {
 			in.LogDays = days
 		}
 		if *file != "" {
-			text, err := os.ReadFile(*file)
+			text, err := textfile.ReadFile(*file)
 			if err != nil {
 				return err
 			}

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/format/textfile"
 	"trivet/node/apps"
 	"trivet/node/config"
 	"trivet/storage"
@@ -117,8 +118,8 @@ func (c siteCommands) readSecrets(names []string) (_ map[string]string, err erro
 		if err != nil {
 			return nil, err
 		}
-		if !utf8.Valid(value) {
-			return nil, config.Usagef("a secret must be UTF-8 text; encode binary data in base64")
+		if value, err = textfile.DecodeSecret(value); err != nil {
+			return nil, config.Usagef("the secret: %v, or encode binary data in base64", err)
 		}
 		secrets[name] = strings.TrimSuffix(strings.TrimSuffix(string(value), "\n"), "\r")
 	}

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/format/textfile"
 	"trivet/hosting/rules"
 	"trivet/internal/base/partial"
 	"trivet/node/control"
@@ -51,7 +51,7 @@ func (f *setupFlags) read(name string) error {
 	if f.file == "" {
 		return nil
 	}
-	text, err := os.ReadFile(f.file)
+	text, err := textfile.ReadFile(f.file)
 	f.Rules = new(string(text))
 	return err
 }

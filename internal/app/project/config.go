@@ -15,6 +15,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"github.com/tailscale/hujson"
 
+	"trivet/format/textfile"
 	"trivet/internal/base/tomlflag"
 )
 
@@ -69,11 +70,11 @@ func (p *Project) readConfig(name string, o Options) (c config, err error) {
 
 // decode reads a file in TOML, or in JSON with comments.
 func (p *Project) decode(name string, into any) error {
-	text, err := read(p.files, name, maxConfig)
+	text, err := readText(p.files, name, maxConfig)
 	if err != nil {
 		return err
 	}
-	switch text = bytes.TrimPrefix(text, []byte("\ufeff")); {
+	switch {
 	case bytes.Count(text, []byte("["))+bytes.Count(text, []byte("{")) > maxBrackets:
 		err = fmt.Errorf("it has more than %d lists and tables", maxBrackets)
 	case path.Ext(name) == ".toml":
@@ -123,6 +124,20 @@ func read(files fs.FS, name string, limit int64) ([]byte, error) {
 		return nil, fmt.Errorf("%s is larger than %d KiB", name, limit>>10)
 	}
 	return content, err
+}
+
+// readText is like read for a file that a person has saved, and which may have secrets.
+func readText(files fs.FS, name string, limit int64) ([]byte, error) {
+	content, err := read(files, name, limit)
+	if err != nil {
+		return nil, err
+	}
+
+	text, err := textfile.DecodeSecret(content)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return text, nil
 }
 
 func (c config) environments() map[string]any {

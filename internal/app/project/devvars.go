@@ -20,16 +20,16 @@ func DevVars(files fs.FS, o Options) (map[string]string, error) {
 	if _, err := fs.Stat(files, name+"."+o.Env); err == nil {
 		name += "." + o.Env
 	}
-	content, err := read(files, name, maxConfig)
+	content, err := readText(files, name, maxConfig)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	values := map[string]string{}
-	text := strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n").Replace(string(content))
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(content))
 	for at := 0; at < len(text); {
 		m := assignment.FindStringSubmatch(text[at:])
 		if m == nil {
-			return nil, fmt.Errorf("%s:%d: write NAME=VALUE, in UTF-8",
+			return nil, fmt.Errorf("%s:%d: write NAME=VALUE",
 				name, 1+strings.Count(text[:at], "\n"))
 		}
 		at += len(m[0])

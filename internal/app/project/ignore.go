@@ -1,13 +1,12 @@
 package project
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
+	"trivet/format/textfile"
 	"trivet/internal/base/lazyregexp"
 )
 
@@ -25,11 +24,11 @@ type ignoreRule struct {
 }
 
 func parseIgnore(text string) (list ignoreList, err error) {
-	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
-		return nil, errors.New("save it in UTF-8")
+	if strings.ContainsRune(text, 0) {
+		return nil, textfile.ErrBinary
 	}
 	lineEnd := func(r rune) bool { return r == '\n' || r == '\r' }
-	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(text, "\ufeff"), lineEnd) {
+	for line := range strings.FieldsFuncSeq(text, lineEnd) {
 		if line = strings.TrimRight(line, " \t"); line == "" || line[0] == '#' {
 			continue
 		}

@@ -161,7 +161,7 @@ func (p *Project) addAssets(files map[string]string, sources []string) error {
 
 func (p *Project) readIgnore() (ignoreList, error) {
 	name := path.Join(p.assets, ".assetsignore")
-	text, err := read(p.files, name, maxIgnore)
+	text, err := readText(p.files, name, maxIgnore)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

@@ -223,7 +223,7 @@ func TestDevVars(t *testing.T) {
 	for text, want := range (files{
 		"\ufeff# c\r\nA=a b # c\r\n\r\nexport B = \"#\\n\"\nC='1\n$2'\nD=": "map[A:a b B:#\n C:1\n$2 D:] <nil>",
 
-		"A=1\nsecret": "map[] .dev.vars:2: write NAME=VALUE, in UTF-8",
+		"A=1\nsecret": "map[] .dev.vars:2: write NAME=VALUE",
 	}) {
 		folder := fstest.MapFS{".dev.vars": {Data: []byte(text)}}
 		if got := fmt.Sprint(DevVars(folder, Options{})); got != want {

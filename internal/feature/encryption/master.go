@@ -18,9 +18,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
+	"trivet/format/textfile"
 	"trivet/internal/base/crypt"
 	"trivet/internal/storage/owner"
 	"trivet/internal/storage/reserve"
@@ -210,8 +209,7 @@ func parseKey(text []byte) (*crypt.Key, error) {
 	if len(text) == crypt.KeySize && (!utf8.Valid(text) || bytes.ContainsFunc(text, isControl)) {
 		return crypt.KeyOf([crypt.KeySize]byte(text)), nil
 	}
-	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // what it garbles is no key below
-	spelled := strings.TrimRight(strings.Join(strings.Fields(string(text)), ""), "=")
+	spelled := strings.TrimRight(strings.Join(strings.Fields(string(textfile.Unmark(text))), ""), "=")
 	for _, decode := range []func(string) ([]byte, error){
 		hex.DecodeString, base64.RawStdEncoding.DecodeString, base64.RawURLEncoding.DecodeString,
 	} {

@@ -240,7 +240,7 @@ func TestDescribe(t *testing.T) {
 func TestReadSecret(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret")
 	for text, want := range map[string]string{
-		"a b": "a b", "\ufeffa b\r\n\r\n": "a b", "\n": "", "a\nb\n": "", "\xff\xfea\x00": "",
+		"a b": "a b", "\ufeffa b\r\n\r\n": "a b", "\n": "", "a\nb\n": "", "\xff\xfea\x00": "a", "a\x00": "", "\xa3": "",
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -6,7 +6,8 @@ import (
 	"os"
 	"strings"
 	"unicode"
-	"unicode/utf8"
+
+	"trivet/format/textfile"
 )
 
 // A Plan says what becomes of an empty data directory. With neither a description nor an invitation,
@@ -47,9 +48,14 @@ func ReadSecret(path string) (string, error) {
 		return "", err
 	}
 
-	line := strings.Trim(string(data), "\ufeff\r\n")
-	if line == "" || len(data) == maxSecretFile || !utf8.ValidString(line) || strings.ContainsFunc(line, unicode.IsControl) {
-		return "", fmt.Errorf("%s must have one line of text, in UTF-8", path)
+	text, err := textfile.DecodeSecret(data)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+
+	line := strings.Trim(string(text), "\r\n")
+	if line == "" || len(data) == maxSecretFile || strings.ContainsFunc(line, unicode.IsControl) {
+		return "", fmt.Errorf("%s must have one line of text", path)
 	}
 	return line, nil
 }

@@ -53,7 +53,7 @@ func newScanner(source string) scanner {
 			failAt(n, "lines must end in LF or CRLF, not in CR")
 		}
 	}
-	return scanner{strings.ReplaceAll(strings.TrimPrefix(source, "\ufeff"), "\r", ""), 1}
+	return scanner{strings.ReplaceAll(strings.TrimPrefix(source, "\ufeff"), "\r", ""), 1} // stored scripts may have the mark
 }
 
 func (s *scanner) take(n int) string {

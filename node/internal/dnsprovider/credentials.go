@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/format/pemtext"
 	"trivet/internal/base/lazyregexp"
-	"trivet/internal/base/pemtext"
 )
 
 // credentials are an API token, or a TSIG key (RFC 8945).

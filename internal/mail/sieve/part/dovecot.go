@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
+	"trivet/format/textfile"
 	"trivet/internal/mail/sieve"
-	"trivet/storage/message"
 )
 
 const (
@@ -29,10 +29,11 @@ var ErrNoScripts = errors.New("no " + extension + " files")
 
 // Dovecot says where a user's scripts are.
 type Dovecot struct {
-	Dir    string   // the home directory, or the directory of the scripts
-	Active string   // the link to the active script; empty: search for it
-	Global string   // the directory of the scripts for "include :global"; may be empty
-	Skip   []string // names of scripts to leave out
+	Dir     string   // the home directory, or the directory of the scripts
+	Active  string   // the link to the active script; empty: search for it
+	Global  string   // the directory of the scripts for "include :global"; may be empty
+	Skip    []string // names of scripts to leave out
+	Charset string   // of the scripts that are not UTF-8
 }
 
 // Set holds a user's scripts.
@@ -42,6 +43,7 @@ type Set struct {
 	Skipped []string
 
 	globals map[string]bool // names of the global scripts that were copied
+	charset string
 }
 
 // Names returns the names of the scripts, sorted.
@@ -53,7 +55,7 @@ func (d Dovecot) Read() (*Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	set := &Set{Sources: map[string]string{}, globals: map[string]bool{}}
+	set := &Set{Sources: map[string]string{}, globals: map[string]bool{}, charset: d.Charset}
 	links, err := set.readDir(dir, d.Skip)
 	if err != nil {
 		return nil, err
@@ -107,7 +109,7 @@ func (s *Set) readDir(dir string, skip []string) (links []string, err error) {
 		case e.Type()&fs.ModeSymlink != 0:
 			links = append(links, filepath.Join(dir, e.Name()))
 		default:
-			if s.Sources[name], err = readScript(dir, e.Name()); err != nil {
+			if s.Sources[name], err = s.readScript(dir, e.Name()); err != nil {
 				return nil, err
 			}
 		}
@@ -142,7 +144,7 @@ func (s *Set) readActive(path string) error {
 		}
 		return nil
 	}
-	source, err := readScript(filepath.Dir(path), filepath.Base(path))
+	source, err := s.readScript(filepath.Dir(path), filepath.Base(path))
 	if err != nil {
 		return err
 	}
@@ -162,7 +164,7 @@ func (s *Set) readActive(path string) error {
 }
 
 // readScript reads a regular file within dir, whose content its user may have chosen.
-func readScript(dir, name string) (string, error) {
+func (s *Set) readScript(dir, name string) (string, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return "", err
@@ -177,17 +179,16 @@ func readScript(dir, name string) (string, error) {
 		return "", fmt.Errorf("%s is not a regular file", f.Name())
 	}
 	source, err := io.ReadAll(io.LimitReader(f, sieve.MaxScriptBytes+1))
+	if err != nil {
+		return "", err
+	}
 	if len(source) > sieve.MaxScriptBytes {
-		err = fmt.Errorf("%s is larger than %d KiB; split it", f.Name(), sieve.MaxScriptBytes>>10)
+		return "", fmt.Errorf("%s is larger than %d KiB; split it", f.Name(), sieve.MaxScriptBytes>>10)
 	}
-	return toUTF8(string(source)), err
-}
 
-// toUTF8 converts the lines of a script that are not UTF-8 from Windows-1252, which includes Latin-1.
-func toUTF8(source string) string {
-	var converted strings.Builder
-	for line := range strings.Lines(source) {
-		converted.WriteString(message.DecodeRaw("windows-1252", line))
+	text, err := textfile.Convert(source, s.charset)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", f.Name(), err)
 	}
-	return converted.String()
+	return string(text), nil
 }

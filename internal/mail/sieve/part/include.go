@@ -59,7 +59,7 @@ func (s *Set) copyGlobal(name, dir string, optional bool) error {
 		return fmt.Errorf("it includes the global script %q; name Dovecot's sieve_global directory "+
 			"with --global", name)
 	}
-	source, err := readScript(dir, name+extension)
+	source, err := s.readScript(dir, name+extension)
 	if optional && errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"trivet/format/mailfile"
+	"trivet/format/textfile"
 	"trivet/internal/mail/sieve"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/node/control"
@@ -50,6 +51,7 @@ type Named struct {
 type Upload struct {
 	Named
 	Source   []byte `json:"source" cli:"file"` // as a string, JSON would replace invalid UTF-8
+	Charset  string `json:"charset" help:"for a file that is not UTF-8: such as windows-1252"`
 	Activate bool   `json:"activate" help:"also make it the active script"`
 }
 
@@ -58,6 +60,7 @@ type trial struct {
 	Message []byte `json:"message" cli:"file"`
 	Name    string `json:"name" help:"stored script to run; empty: the active one"`
 	Script  []byte `json:"script" cli:"file" help:"script to run in place of a stored one"`
+	Charset string `json:"charset" help:"for a script that is not UTF-8: such as windows-1252"`
 	From    string `json:"from" help:"envelope sender; empty: the message's Return-Path"`
 	To      string `json:"to" help:"envelope recipient; empty: the account's address"`
 }
@@ -101,7 +104,11 @@ func (s service) get(ctx context.Context, account int64, in Named) (scripts.Scri
 }
 
 func (s service) put(ctx context.Context, account int64, in Upload) ([]scripts.Script, error) {
-	if err := s.store.Sieve.Put(ctx, account, in.Name, toUTF8(string(in.Source))); err != nil {
+	source, err := textfile.Convert(in.Source, in.Charset)
+	if err != nil {
+		return nil, control.Invalid("read the script", "%w", err)
+	}
+	if err := s.store.Sieve.Put(ctx, account, in.Name, string(source)); err != nil {
 		return nil, err
 	}
 	if in.Activate {
@@ -154,7 +161,11 @@ func (s service) scriptOf(ctx context.Context, account int64, in trial) (scripts
 	case in.Script != nil && in.Name != "":
 		return scripts.Script{}, control.Invalid(opTest, "give --name or --script, not both")
 	case in.Script != nil:
-		return scripts.Script{Source: toUTF8(string(in.Script))}, nil
+		source, err := textfile.Convert(in.Script, in.Charset)
+		if err != nil {
+			return scripts.Script{}, control.Invalid(opTest, "%w", err)
+		}
+		return scripts.Script{Source: string(source)}, nil
 	case in.Name != "":
 		return s.store.Sieve.Get(ctx, account, in.Name)
 	}

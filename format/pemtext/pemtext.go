@@ -7,24 +7,20 @@ import (
 	"crypto/tls"
 	"encoding/pem"
 	"errors"
+	"strings"
+
+	"trivet/format/textfile"
 )
 
 const begin = "-----BEGIN "
 
-// Clean removes byte order marks, the zero bytes of UTF-16 and indentation, and starts each block
-// on a new line, also where files were joined.
-func Clean(text []byte) []byte {
-	text = bytes.Map(func(r rune) rune {
-		switch {
-		case r == 0 || r > '~':
-			return -1
-		case r == '\r':
-			return '\n'
-		}
-		return r
-	}, text)
+// breaks starts each block on a new line. Files that were joined may each have a byte order mark.
+var breaks = strings.NewReplacer("\r", "\n", "\ufeff", "\n", begin, "\n"+begin)
+
+// Clean returns the text of a file without indentation and empty lines. Text around the blocks may have any charset.
+func Clean(file []byte) []byte {
 	var clean []byte
-	for line := range bytes.Lines(bytes.ReplaceAll(text, []byte(begin), []byte("\n"+begin))) {
+	for line := range bytes.Lines([]byte(breaks.Replace(string(textfile.Unmark(file))))) {
 		if line = bytes.TrimSpace(line); len(line) > 0 {
 			clean = append(append(clean, line...), '\n')
 		}
