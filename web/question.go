@@ -16,6 +16,9 @@ type Question struct {
 	Back   string // the path to which Cancel leads
 
 	form url.Values
+	// See [Upload.AskCharset] for these.
+	charsets *CharsetChoice
+	kept     string // the file in Base64
 }
 
 func (q *Question) Error() string { return q.Text }
@@ -42,7 +45,9 @@ func (s *Shell) showQuestion(w http.ResponseWriter, r *http.Request, v *Visit, q
 		Heading, Effects     string
 		Action, Button, Back string
 		Form                 url.Values
-	}{parts[1], parts[2], r.URL.RequestURI(), cmp.Or(q.Button, "admin.sure-yes"), q.Back, q.form}
+		Charsets             *CharsetChoice
+		Kept                 string
+	}{parts[1], parts[2], r.URL.RequestURI(), cmp.Or(q.Button, "admin.sure-yes"), q.Back, q.form, q.charsets, q.kept}
 
 	return s.Render(w, r, v, View{Title: "admin.sure-title", Page: s.pages.question, Data: data, Status: http.StatusConflict, Narrow: true})
 }

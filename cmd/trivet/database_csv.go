@@ -19,7 +19,7 @@ import (
 )
 
 // csvFlags lists the import and export flags that apply only to CSV.
-var csvFlags = []string{"column", "charset", "separator", "header-line", "dry-run", "spreadsheet",
+var csvFlags = []string{"column", "separator", "header-line", "dry-run", "spreadsheet",
 	"keep-all-rows", "skip-totals", "skip-invalid", "lossless", "all-types", "null", "sheet", "as-shown",
 	"as-console", "no-header", "pad-rows", "omit", "widen", "century", "zone", "list", "existing"}
 

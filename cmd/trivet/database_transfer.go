@@ -125,7 +125,7 @@ func (c databaseCommands) databaseImportCommand() *cobra.Command {
 func (c databaseCommands) importDatabase(
 	ctx context.Context, o transferOptions, path, password string,
 ) (err error) {
-	file := sqlfile.File{Path: path, Format: o.format, Table: o.table, Existing: o.csv.existing}
+	file := sqlfile.File{Path: path, Format: o.format, Charset: o.csv.Charset, Table: o.table, Existing: o.csv.existing}
 	target := sqlTarget(c.Invocation, o.sqlOptions, password)
 	target.Mail = false // the file may be somebody else's
 

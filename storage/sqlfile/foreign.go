@@ -1,14 +1,11 @@
 package sqlfile
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"regexp"
-	"unicode/utf8"
 )
 
 // foreignDumps recognises the dumps of other database systems by their first lines.
@@ -63,29 +60,10 @@ func refuseMySQLValues(dump io.ReaderAt) error {
 	}
 }
 
-// refuseOtherCharset fails for a dump that is not in UTF-8, whose text would be stored as garbage.
-// A dump of SQLite passes, because it has the bytes that were in the database.
-func refuseOtherCharset(dump io.ReaderAt) error {
-	if sqliteSign.Match(headOf(dump)) {
-		return nil
-	}
-	text := bufio.NewReaderSize(io.NewSectionReader(dump, 0, math.MaxInt64), dumpRead)
-	for line := 1; ; {
-		switch r, size, err := text.ReadRune(); {
-		case errors.Is(err, io.EOF):
-			return nil
-		case err != nil:
-			return err
-		case r == utf8.RuneError && size == 1:
-			return fmt.Errorf("line %d: this is not SQL in UTF-8; save the file in that charset", line)
-		case r == '\n':
-			line++
-		}
-	}
-}
+const headSize = 16 << 10
 
 func headOf(dump io.ReaderAt) []byte {
-	head := make([]byte, 16<<10)
+	head := make([]byte, headSize)
 	n, _ := dump.ReadAt(head, 0) // an unreadable file matches no signature
 	return head[:n]
 }

@@ -17,7 +17,7 @@ func TestForeignDumps(t *testing.T) {
 		"CREATE TABLE `a` (b);\nINSERT INTO `a` VALUES ('C:\\\\temp');":                                                        `line 2: MySQL and SQLite read \\`,
 		"CREATE TABLE `a` (b);\nINSERT INTO `a` VALUES (0x4142);":                                                              "of MySQL",
 		"/*!40101 SET NAMES utf8 */;\nCREATE TABLE a (b);" + strings.Repeat("\n", 3*dumpRead) + `INSERT INTO a VALUES ('\n');`: "line 196610: MySQL",
-		"CREATE TABLE a (b);\nINSERT INTO a VALUES ('J\xf6rg');":                                                               "line 2: this is not SQL in UTF-8",
+		"CREATE TABLE a (b);\nINSERT INTO a VALUES ('J\xf6rg');":                                                               "line 2 is not UTF-8",
 		"SELECT 1;\nSET a = 1;": "line 2",
 	} {
 		path := filepath.Join(t.TempDir(), "dump.sql")

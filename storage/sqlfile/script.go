@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
+	"trivet/format/textfile"
 	"trivet/internal/base/crypt"
 	"trivet/internal/pgsql/mailview"
 	"trivet/pgsql"
@@ -32,7 +32,7 @@ func IsScript(ctx context.Context, to Peer, file File) (bool, error) {
 		return false, err
 	}
 	defer f.Close()
-	if bytes.HasPrefix(headOf(f), []byte("PRAGMA ")) {
+	if bytes.HasPrefix(textfile.Unmark(headOf(f)), []byte("PRAGMA ")) {
 		return false, nil
 	}
 	return to.isPostgreSQL(ctx)
@@ -61,7 +61,7 @@ func RunScript(ctx context.Context, to Peer, file File) (Copied, error) {
 
 // beginScript reads a file and begins its transaction.
 func beginScript(ctx context.Context, to Peer, file File) (*script, error) {
-	text, err := readScript(file.Path)
+	text, err := readScript(file.Path, file.Charset)
 	if err != nil {
 		return nil, &storage.Error{Op: "read the file", Kind: storage.KindInvalid, Err: err}
 	}
@@ -85,7 +85,7 @@ func (e *ScriptError) Unwrap() error { return e.Err }
 var errLargeScript = fmt.Errorf("it is larger than %d MiB: %s; to check it, dump it with --schema-only",
 	maxScript>>20, psqlAdvice)
 
-func readScript(path string) (string, error) {
+func readScript(path, charset string) (string, error) {
 	f, err := crypt.Open(path)
 	if err != nil {
 		return "", err
@@ -94,32 +94,19 @@ func readScript(path string) (string, error) {
 	if info, err := f.Stat(); err == nil && info.Size() > maxScript {
 		return "", errLargeScript
 	}
-	var text strings.Builder
-	if _, err := io.Copy(&text, io.LimitReader(f, maxScript+1)); err != nil {
+	file, err := io.ReadAll(io.LimitReader(f, maxScript+1))
+	if err != nil {
 		return "", err
 	}
-	if text.Len() > maxScript { // a pipe has no size
+	if len(file) > maxScript { // a pipe has no size
 		return "", errLargeScript
 	}
-	if !utf8.ValidString(text.String()) || strings.ContainsRune(text.String(), 0) {
-		return "", notText(text.String())
-	}
-	if strings.HasPrefix(text.String(), "--\r--") { // the rows of COPY are split at LF
+
+	text, err := scriptText(file, charset)
+	if strings.HasPrefix(text, "--\r--") { // the rows of COPY are split at LF
 		return "", errors.New("its lines end with CR; convert them to LF")
 	}
-	return strings.TrimPrefix(text.String(), "\ufeff"), nil
-}
-
-// notText returns the error for the contents of a script that are not text in UTF-8.
-func notText(contents string) error {
-	advice := "convert it, or make the dump with 'pg_dump --encoding UTF8 --file dump.sql'"
-	switch {
-	case strings.HasPrefix(contents, "PGDMP"):
-		advice = "it is an archive of pg_dump; convert it with 'pg_restore --no-owner --no-privileges --file dump.sql'"
-	case strings.HasPrefix(contents, "\x1f\x8b"):
-		advice = "unpack it with gunzip"
-	}
-	return errors.New("this is not SQL in UTF-8: " + advice)
+	return text, err
 }
 
 // script is a file of statements that is being run.

@@ -31,6 +31,8 @@ type File struct {
 	Path   string
 	Format string // sqlite, csv, xlsx, sql or, for an import, json
 	Table  string // of csv, xlsx and json
+	// Charset is that of an imported SQL file that is not UTF-8. A table has its own in its Layout.
+	Charset string
 	// Scratch is the directory for the temporary database into which SQL is loaded. The
 	// default is the system's temporary directory.
 	Scratch string
@@ -77,13 +79,12 @@ func (f File) open(ctx context.Context) (*sqlite.Conn, func(), error) {
 			if err := confine(c); err != nil {
 				return err
 			}
-			if err := refuseMySQLValues(in); err != nil {
-				return err
-			}
-			if err := refuseOtherCharset(in); err != nil {
-				return explainForeign(in, err)
-			}
-			return explainForeign(in, runDump(c, withLineFeeds(in)))
+			return f.withDumpText(in, func(dump crypt.File) error {
+				if err := refuseMySQLValues(dump); err != nil {
+					return err
+				}
+				return explainForeign(dump, runDump(c, withLineFeeds(dump)))
+			})
 		})
 	}
 	c, err := openSQLite(ctx, f.Path)

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"errors"
 	"io"
 	"math"
 	"mime/multipart"
@@ -42,10 +41,7 @@ func (f form) optional(name string) (string, error) {
 	}
 
 	text, err := textfile.DecodeSecret([]byte(content))
-	if ambiguous, ok := errors.AsType[*textfile.Error](err); ok {
-		return "", web.Refusal(storage.KindInvalid, "charset.save", ambiguous.Lines[0].Number)
-	}
-	return string(text), err
+	return string(text), web.CharsetRefusal(err)
 }
 
 // upload returns the content of an upload, or "" if there is none.

@@ -1,13 +1,17 @@
 package admin
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/base64"
+	"errors"
 	"fmt"
+	"net/http"
 	"strconv"
-	"unicode/utf8"
 
+	"trivet/format/textfile"
 	"trivet/storage"
+	"trivet/web"
 )
 
 // provisioningActions rename, change accounts in bulk, and manage the tokens of the API.
@@ -28,8 +32,8 @@ var provisioningActions = map[string]action{
 }
 
 func importAction(dryRun bool) action {
-	return action{op: "account.import", show: true, input: func(_ *call, f form) (any, error) {
-		file, err := accountsFile(f)
+	return action{op: "account.import", show: true, input: func(c *call, f form) (any, error) {
+		file, err := accountsFile(c.req, f)
 		return object{"csv": file, "dry_run": dryRun, "invite": f.on("invite"),
 			"partial":     f.on("partial"),
 			"no_password": f.on("no_password"), "skip_invalid": f.on("skip_invalid"), "as_shown": true}, err
@@ -38,25 +42,32 @@ func importAction(dryRun bool) action {
 
 // accountsFile returns the uploaded or pasted accounts. It keeps an upload in the form, so that it can be
 // applied after a dry run: a browser cannot refill a file input.
-func accountsFile(f form) ([]byte, error) {
+func accountsFile(r *http.Request, f form) ([]byte, error) {
 	upload, err := f.upload("file")
 	if err != nil {
 		return nil, err
 	}
 
-	file := cmp.Or(upload, f.Get("csv"))
-	if file == "" {
-		return base64.StdEncoding.DecodeString(f.Get("kept"))
+	file := []byte(cmp.Or(upload, f.Get("csv")))
+	if len(file) == 0 {
+		if file, err = base64.StdEncoding.DecodeString(f.Get("kept")); err != nil {
+			return nil, err
+		}
 	}
-
 	f.Del("csv")
 	f.Del("kept")
-	if utf8.ValidString(file) {
-		f.Set("csv", file)
-	} else {
-		f.Set("kept", base64.StdEncoding.EncodeToString([]byte(file)))
+
+	switch err := textfile.Check(bytes.NewReader(file), f.Get("charset")); {
+	case errors.Is(err, textfile.ErrBinary): // such as a workbook
+		f.Set("kept", base64.StdEncoding.EncodeToString(file))
+		return file, nil
+	case err != nil:
+		return nil, web.NewUpload(f.Values, bytes.NewReader(file)).AskCharset(r, r.URL.Path, err)
 	}
-	return []byte(file), nil
+
+	text, err := textfile.Convert(file, f.Get("charset"))
+	f.Set("csv", string(text))
+	return text, err
 }
 
 type provisioningPage struct {

@@ -3,6 +3,7 @@ package collections
 import (
 	"cmp"
 	"embed"
+	"errors"
 	"fmt"
 	"html/template"
 	"net/http"
@@ -76,7 +77,8 @@ func (s *settings) mount(method, path string, body int64, h func(*page) error) {
 				return err
 			}
 		}
-		if err = h(p); err != nil && method == "POST" {
+		err = h(p)
+		if _, asks := errors.AsType[*web.Question](err); err != nil && !asks && method == "POST" {
 			return p.render(err)
 		}
 		return err

@@ -2,13 +2,16 @@ package collections
 
 import (
 	"context"
+	"errors"
 	"io"
 	"mime"
 	"net/http"
+	"path"
 
 	"trivet/dav/migrate"
 	"trivet/groupware"
 	"trivet/storage/collection"
+	"trivet/web"
 )
 
 // Attach sets the response headers for a download of events, tasks or cards.
@@ -30,22 +33,23 @@ func (p *page) export() error {
 	return nil
 }
 
-// importFile reads a form whose only field is the file.
+// importFile imports an uploaded file, or asks for its charset.
 func (p *page) importFile() error {
-	parts, err := p.MultipartReader()
-	var file io.Reader
-	if err == nil {
-		file, err = parts.NextPart()
-	}
-	if err != nil {
+	upload, err := web.ReadUpload(p.Request.Request)
+	if err != nil || upload.File == http.NoBody {
 		return Invalid("collection.no-file")
 	}
+
 	bring := p.User.Import
 	if groupware.IsDefault(p.One.Collection) {
 		bring = p.User.ImportByName
 	}
-	result, err := bring(p.Context(), p.One.ID, file, "")
+	result, err := bring(p.Context(), p.One.ID, upload.File, upload.Charset())
+	err = upload.AskCharset(p.Request.Request, path.Dir(p.URL.Path), err)
 	_, _ = io.Copy(io.Discard, p.Body) // browsers read the response only after sending everything
+	if _, asks := errors.AsType[*web.Question](err); asks {
+		return err
+	}
 	return p.report(result, err)
 }
 

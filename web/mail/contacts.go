@@ -124,10 +124,11 @@ func (m *Room) complete(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 
 // changeContacts saves or removes a contact, or imports a file.
 func (m *Room) changeContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	form, file, err := formFile(r)
+	upload, err := web.ReadUpload(r)
 	if err != nil {
 		return err
 	}
+	form := upload.Fields
 	typed := person{oneLine(form.Get("name")), strings.TrimSpace(form.Get("address"))}
 	b, done := &addressBook{Prefill: typed}, "saved"
 	switch do := form.Get("do"); {
@@ -139,8 +140,9 @@ func (m *Room) changeContacts(w http.ResponseWriter, r *http.Request, v *web.Vis
 			return err
 		}
 		done, err = "removed", m.saveContacts(r, v, []person{typed}, true)
-	case do == "import" || file != http.NoBody: // the button follows the file in the form
-		b.Import, err = m.importContacts(r, v, file)
+	case do == "import" || upload.File != http.NoBody: // the button follows the file in the form
+		b.Import, err = m.importContacts(r, v, upload)
+		err = upload.AskCharset(r, r.URL.Path, err)
 		_, _ = io.Copy(io.Discard, r.Body) // browsers read the response only after sending everything
 	default:
 		err = &storage.Error{Op: "change contacts", Kind: storage.KindInvalid}

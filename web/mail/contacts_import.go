@@ -3,10 +3,8 @@ package mail
 import (
 	"cmp"
 	"errors"
-	"io"
 	"net/http"
 	"net/mail"
-	"net/url"
 	"strings"
 
 	"trivet/format/contacts"
@@ -39,10 +37,10 @@ type bookImport struct {
 // importContacts streams an address book, which photos can make too large for memory. It refuses
 // a file of which only a part would fit.
 func (m *Room) importContacts(
-	r *http.Request, v *web.Visit, file io.Reader,
+	r *http.Request, v *web.Visit, upload *web.Upload,
 ) (*bookImport, error) {
 	if m.hasAddressBooks() {
-		return m.importCards(r, v, file)
+		return m.importCards(r, v, upload)
 	}
 
 	kept, err := m.store.Contacts(r.Context(), v.Account.ID)
@@ -53,13 +51,13 @@ func (m *Room) importContacts(
 	for _, c := range kept {
 		in.names[c.Address], in.hidden[c.Address] = c.Name, c.Hidden
 	}
-	twice, done, err := textfile.Seekable(file, "")
+	twice, done, err := textfile.Seekable(upload.File, "")
 	if err != nil {
 		return nil, err
 	}
 	defer done()
 
-	switch err := contacts.Read(twice, "", in.add); {
+	switch err := contacts.Read(twice, upload.Charset(), in.add); {
 	case errors.Is(err, contacts.ErrFormat), err == nil && len(in.people) == 0:
 		return in, web.Refusal(storage.KindInvalid, "mail.problem-vcard")
 	case err != nil:
@@ -72,14 +70,14 @@ func (m *Room) importContacts(
 }
 
 // importCards imports a file into the default address book.
-func (m *Room) importCards(r *http.Request, v *web.Visit, file io.Reader) (*bookImport, error) {
+func (m *Room) importCards(r *http.Request, v *web.Visit, upload *web.Upload) (*bookImport, error) {
 	user := m.calendars.For(v.Account)
 	book, err := user.Default(r.Context(), collection.Cards)
 	if err != nil {
 		return nil, err
 	}
 
-	done, err := user.Import(r.Context(), book.ID, file, "")
+	done, err := user.Import(r.Context(), book.ID, upload.File, upload.Charset())
 	return &bookImport{Whole: true, Found: done.Found, Imported: done.Saved(), Already: done.Unchanged, Skipped: done.Skipped,
 		Problems: append(done.Problems, done.Notes...)}, err
 }
@@ -128,31 +126,4 @@ func isValidAddress(address string) bool {
 	const longest = 254 // RFC 5321, 4.5.3.1.3
 	_, err := mail.ParseAddress(address)
 	return err == nil && len(address) <= longest
-}
-
-// formFile reads the fields of a form, up to its file; without one the file is empty.
-func formFile(r *http.Request) (fields url.Values, file io.Reader, err error) {
-	const maxFields = 10
-	parts, err := r.MultipartReader()
-	if err != nil {
-		r.Body = http.MaxBytesReader(nil, r.Body, web.DefaultBody)
-		err = r.ParseForm()
-		return r.PostForm, http.NoBody, err
-	}
-	fields = url.Values{}
-	for range maxFields {
-		part, err := parts.NextPart()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil || part.FormName() == "file" {
-			return fields, part, err
-		}
-		value, err := io.ReadAll(io.LimitReader(part, maxHeader))
-		if err != nil {
-			return nil, nil, err
-		}
-		fields.Set(part.FormName(), string(value))
-	}
-	return fields, http.NoBody, nil
 }
