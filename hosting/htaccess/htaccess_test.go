@@ -42,6 +42,8 @@ func TestOnlyRestrictionsClose(t *testing.T) {
 		{top: "<RequireAll>\nRequire all granted\n<RequireNone>\nRequire ip 192.0.2.7\n</RequireNone>\n</RequireAll>", open: "/a"},
 		{top: "AuthType None", open: "/a"},
 		{sub: "\ufeffREQUIRE  all \\\r\n denied\r\n", open: "/a /subway/a", closed: "/sub/a /sub/b/c"},
+		{sub: "# f\xfcr Ida\nRequire all denied", open: "/a", closed: "/sub/a"},
+		{sub: "\xff\xfe" + strings.Join(strings.Split("Deny from all\n", ""), "\x00") + "\x00", open: "/a", closed: "/sub/a"},
 		{sub: "Require ip 192.0.2.0/24", closed: "/sub/a"},
 		{sub: "AuthType Basic", closed: "/sub/a"},
 		{sub: "Order allow,deny", closed: "/sub/a"},
