@@ -18,9 +18,11 @@ import (
 	"trivet/storage"
 )
 
+type offeredCharset struct{ name, languages string }
+
 // charsets lists what a page offers for a file that is not UTF-8, each with the languages in which Windows saves so.
 // The first is proposed for all other languages.
-var charsets = []struct{ name, languages string }{
+var charsets = []offeredCharset{
 	{"windows-1252", ""},
 	{"windows-1250", "pl cs sk hu sl hr bs ro sq sr-Latn"},
 	{"windows-1251", "ru uk be bg mk sr kk ky mn"},
@@ -86,15 +88,19 @@ func CharsetRefusal(err error) error {
 	return err
 }
 
-// ChooseCharset returns the choice that settles an error of [textfile], or else the [CharsetRefusal].
-func ChooseCharset(r *http.Request, err error) (*CharsetChoice, error) {
+// ChooseCharset returns the choice that settles an error of [textfile], or nil. It proposes the charset that was
+// chosen before, if any.
+func ChooseCharset(r *http.Request, err error, chosen string) *CharsetChoice {
 	ambiguous, ok := errors.AsType[*textfile.Error](err)
 	if !ok || ambiguous.Final {
-		return nil, CharsetRefusal(err)
+		return nil
 	}
 
 	choice := &CharsetChoice{Line: ambiguous.Lines[0].Number, Refused: ambiguous.Charset}
 	sample, proposed := sampleOf(ambiguous.Lines), proposedCharset(r)
+	if slices.ContainsFunc(charsets, func(c offeredCharset) bool { return c.name == chosen }) {
+		proposed = chosen
+	}
 	for _, c := range charsets {
 		text, _ := textfile.Declared(c.name, sample) // what does not fit is shown as U+FFFD
 		if c.name == proposed {
@@ -103,7 +109,7 @@ func ChooseCharset(r *http.Request, err error) (*CharsetChoice, error) {
 			choice.Others = append(choice.Others, CharsetSample{c.name, text})
 		}
 	}
-	return choice, nil
+	return choice
 }
 
 // sampleOf returns the first fields that differ between charsets. So it leaves out most of a line, with its passwords.
@@ -188,9 +194,9 @@ func (u *Upload) Charset() string { return u.Fields.Get("charset") }
 // AskCharset returns a [Question] if the import has failed because the file is not UTF-8, and otherwise the error.
 // Cancel leads to the path back.
 func (u *Upload) AskCharset(r *http.Request, back string, err error) error {
-	choice, err := ChooseCharset(r, err)
+	choice := ChooseCharset(r, err, u.Charset())
 	if choice == nil {
-		return err
+		return CharsetRefusal(err)
 	}
 	if _, err := io.Copy(io.Discard, u.File); err != nil {
 		return err

@@ -95,6 +95,7 @@ func (f ConsoleFiles) imported(from sql.File) sqlfile.File {
 	return sqlfile.File{
 		Path:     from.Path,
 		Format:   from.Format,
+		Charset:  from.Charset,
 		Table:    from.Table,
 		Layout:   from.Layout,
 		Replace:  from.Replace,

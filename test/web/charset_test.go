@@ -12,16 +12,16 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// postAsPole posts fields, of which "file" is an upload, from a browser in Polish.
+// postAsPole posts fields, of which those named like a file are uploads, from a browser in Polish.
 func postAsPole(v harness.Visitor, path string, pairs ...string) string {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
 	for i := 0; i < len(pairs); i += 2 {
-		if pairs[i] != "file" {
+		if !strings.Contains(pairs[i], ".") {
 			v.Must(form.WriteField(pairs[i], pairs[i+1]))
 			continue
 		}
-		file, err := form.CreateFormFile("file", pairs[i+1][:1]+".txt")
+		file, err := form.CreateFormFile("file", pairs[i])
 		v.Must(err)
 		file.Write([]byte(pairs[i+1]))
 	}
@@ -65,7 +65,7 @@ func TestPagesAskForCharset(t *testing.T) {
 		{"/admin/accounts/import", "import-apply", "email,name,password\nola@a.example," + lodz + "4," + harness.Password + "\n",
 			"Łódź4", "SELECT * FROM account"},
 	} {
-		question := postAsPole(v, c.path, "do", c.do, "file", c.file)
+		question := postAsPole(v, c.path, "do", c.do, "a.txt", c.file)
 		n.Has(question, "409 Conflict", `value="windows-1250" checked`, c.word, `value="windows-1252">`, "£ódŸ")
 		if got := stored(c.query); strings.Contains(got, c.word) || strings.Contains(question, harness.Password) {
 			t.Errorf("%s: before the answer, %s is stored, or the page shows a password: %s", c.path, c.word, got)
@@ -75,8 +75,26 @@ func TestPagesAskForCharset(t *testing.T) {
 		n.Has(stored(c.query), c.word)
 	}
 
-	n.Has(postAsPole(v, "/mail/contacts", "charset", "windows-1250", "file", "Name,Email\nMüller,a@x.example\n"+lodz+",b@x.example\n"),
-		"line 2 is UTF-8, but line 3 is not")
+	n.Has(postAsPole(v, "/mail/contacts", "charset", "windows-1250", "a.csv", "Name,Email\nMüller,a@x.example\n"+lodz+",b@x.example\n"),
+		"Line 2 is UTF-8, but line 3 is not")
 	large := "BEGIN:VCARD\nFN:" + lodz + "\nEND:VCARD\n" + strings.Repeat("\n", 5<<20)
-	n.Has(postAsPole(v, firstOf("contacts"), "file", large), "Łódź", `<input type="file" name="file" required>`)
+	n.Has(postAsPole(v, firstOf("contacts"), "a.vcf", large), "Łódź", `<input type="file" name="file" required>`)
+}
+
+func TestConsoleAsksForCharset(t *testing.T) {
+	const lodz = "\xa3\xf3d\x9f"
+	n := harness.NewOffice(t)
+	v := n.Visitor("admin@" + domain)
+	n.Run("database add shop --dialect postgresql")
+
+	script := "CREATE TABLE towns (name text); INSERT INTO towns VALUES ('" + lodz + "');"
+	n.Has(postAsPole(v, "/sql/shop/files", "review", "", "towns.sql", script), "200 OK", `value="windows-1250" checked form="import"`, "Łódź")
+	n.Has(postAsPole(v, "/sql/shop/files", "review", "", "towns.sql", script, "charset", "windows-1250"), "200 OK")
+	n.Has(string(n.Command("", "sql", "-d", "shop", "-c", "SELECT name FROM towns")), "Łódź")
+
+	table := "name,people\n" + lodz + ",1\n"
+	n.Has(postAsPole(v, "/sql/shop/files", "review", "", "more.csv", table), `value="windows-1250" checked form="import"`, "Łódź")
+	n.Has(postAsPole(v, "/sql/shop/files", "review", "", "more.csv", table, "charset", "windows-1252", "preview", "1"),
+		`value="windows-1252" checked form="import"`, "<td>£ódŸ</td>")
+	n.Has(postAsPole(v, "/sql/shop/files", "more.csv", table), "400 Bad Request", "line 2 is not UTF-8")
 }

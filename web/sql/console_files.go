@@ -32,10 +32,11 @@ const (
 
 // File describes the file of an import or export.
 type File struct {
-	Path   string // its directory is private to this job and may hold temporary files
-	Format string // sqlite, sql, csv, xlsx or, for an import, json
-	Table  string // the table, for csv, xlsx and json
-	Parts  bool   // commit an import in parts, so that the same file can resume it
+	Path    string // its directory is private to this job and may hold temporary files
+	Format  string // sqlite, sql, csv, xlsx or, for an import, json
+	Charset string // of an SQL file that is not UTF-8
+	Table   string // the table, for csv, xlsx and json
+	Parts   bool   // commit an import in parts, so that the same file can resume it
 	// Layout describes how to read an imported CSV file.
 	Layout *sheet.Layout
 	// Spreadsheet, if set, exports CSV for spreadsheets in that language. Otherwise values are
@@ -123,19 +124,20 @@ func (c *transferSlots) begin(account int64) (done func(), err error) {
 // filesPage holds the data of the import and export page.
 type filesPage struct {
 	databaseEntry
-	Tables  []string
-	PGDump  bool     // the database has the dialect postgresql, whose SQL only pg_dump writes
-	Zones   []string // that the forms offer, the browser's first
-	Limit   int64
-	Copied  *Copied            // what was imported
-	Skipped []sheet.SkippedRow // rows that were skipped
-	Table   string             // into which they went, if there is one
-	At      string             // distinguishes successive imports
-	File    File               // as entered in the form
-	Form    url.Values         // its other fields
-	Review  *review
-	Sheets  []string // of a workbook, if the user must choose one
-	Problem *fileProblem
+	Tables   []string
+	PGDump   bool     // the database has the dialect postgresql, whose SQL only pg_dump writes
+	Zones    []string // that the forms offer, the browser's first
+	Limit    int64
+	Copied   *Copied            // what was imported
+	Skipped  []sheet.SkippedRow // rows that were skipped
+	Table    string             // into which they went, if there is one
+	At       string             // distinguishes successive imports
+	File     File               // as entered in the form
+	Form     url.Values         // its other fields
+	Review   *review
+	Sheets   []string           // of a workbook, if the user must choose one
+	Charsets *web.CharsetChoice // for a file that is not UTF-8
+	Problem  *fileProblem
 }
 
 // Found returns the number of rows in the imported file.

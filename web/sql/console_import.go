@@ -99,7 +99,7 @@ func (c *Console) admit(v *web.Visit, p *filesPage) (done func(), err error) {
 }
 
 // receiveAndImport receives a file and copies it into the database.
-func (c *Console) receiveAndImport(w http.ResponseWriter, r *http.Request, session storage.SQLSession, p *filesPage) (Copied, error) {
+func (c *Console) receiveAndImport(w http.ResponseWriter, r *http.Request, session storage.SQLSession, p *filesPage) (copied Copied, _ error) {
 	folder, err := c.files.Folder(max(r.ContentLength, 0))
 	if err != nil {
 		return Copied{}, err
@@ -128,11 +128,14 @@ func (c *Console) receiveAndImport(w http.ResponseWriter, r *http.Request, sessi
 
 	switch {
 	case f.oneTable():
-		return c.importTable(ctx, session, p, f)
+		copied, err = c.importTable(ctx, session, p, f)
 	case p.Form.Has("preview"):
-		return Copied{}, errNoPreview
+		err = errNoPreview
+	default:
+		f.Charset = p.Form.Get("charset")
+		copied, err = c.files.Import(ctx, session, f)
 	}
-	return c.files.Import(ctx, session, f)
+	return copied, p.askCharset(r, err)
 }
 
 // importTable imports the file of one table, or tries that for a review.

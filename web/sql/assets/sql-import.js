@@ -25,6 +25,6 @@ addEventListener("change", ({ target }) => {
 
   clearTimeout(timer);
   const outcome = document.querySelector(".review .outcome");
-  if (target.type === "file") document.querySelector(".review")?.remove();
+  if (target.type === "file") for (const section of document.querySelectorAll(".review, .charsets")) section.remove();
   else if (outcome) previewAgain(target.form, outcome);
 });
