@@ -109,7 +109,11 @@ func TestBrowserFiles(t *testing.T) {
 	if err := os.WriteFile(sums, []byte(sheet), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	importing(sums, "Which date is this?")
+	importing(sums, "Are these letters right?")
+	b.Text("Jörg")
+	b.Shots("files-charset")
+	b.Do("charset", browser.Click(".charsets button"))
+	b.Text("Which date is this?")
 	b.Shots("files-review")
 	b.Do("confirm", chromedp.SetValue("#column-2", "date-mdy"), browser.Click(".review [name=skip-totals]"),
 		browser.Click(".review button"))
