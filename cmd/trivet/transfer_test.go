@@ -139,7 +139,7 @@ func TestTransfer(t *testing.T) {
 	}
 
 	f.must("import", "one", f.Path("d.csv"), "--table", "d")
-	f.must("import", "one", f.Path("d.csv"), "--table", "d")
+	f.must("import", "one", f.Path("d.csv"), "--table", "d", "--existing", "add")
 	if got := f.Shown("one",
 		"SELECT count(*), sum(id), sum(price), max(typeof(code)), sum(name IS NULL) FROM d"); got !=
 		"6 12 7 text 2\n" {

@@ -44,7 +44,7 @@ func (s *sieve) add(row record) error {
 
 // release classifies all buffered rows but the last few. few is 0 at the end of the file.
 func (s *sieve) release(few int) error {
-	if !s.started && !s.next.JSON {
+	if !s.started && !s.next.JSON && !s.next.NoHeader {
 		if err := s.skipHeaders(); err != nil {
 			return err
 		}
@@ -68,7 +68,7 @@ func (s *sieve) skipHeaders() error {
 		isBetter := reason == HeaderRow && (hasName || len(shape.words) > 1) && s.isMerged(row.fields) && distinct(row.fields) == len(row.fields)
 
 		switch {
-		case isBetter && s.next.HeaderLine == 0 && !s.next.NoHeader: // "Order,,Money" above "id,customer,amount"
+		case isBetter && s.next.HeaderLine == 0: // "Order,,Money" above "id,customer,amount"
 			s.next.HeaderLine = row.line
 			return errAgain
 		case reason == UnitsRow, reason == HeaderRow && (isBetter || hasName && !s.isMerged(row.fields)):

@@ -261,7 +261,25 @@ func (t SQLTarget) Try(ctx context.Context, file sqlfile.File, parts bool) *impo
 	if err != nil {
 		return &importtrial.Report{NotTried: err.Error()}
 	}
+
+	if !parts && report.Problem == "" {
+		report.Problem = t.sizeProblem(ctx, file)
+	}
 	return report
+}
+
+// sizeProblem says why a file is too large for one transaction, which its first rows do not show, or returns "".
+func (t SQLTarget) sizeProblem(ctx context.Context, file sqlfile.File) string {
+	in, err := sqlfile.Open(ctx, file)
+	if err != nil { // the layout's questions come first
+		return ""
+	}
+	defer in.Close()
+
+	if err := t.checkSize(ctx, in); err != nil {
+		return err.Error() + "; give --parts"
+	}
+	return ""
 }
 
 // explainImport adds the next step to an import error. An unfinished import resumes when it is run

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"html"
 	"strings"
 	"testing"
 
@@ -22,21 +23,21 @@ func TestNumbersAndDatesAsTextStopAnImport(t *testing.T) {
 
 	for _, db := range allDialects {
 		lines := []string{`line 4 ("pending")`, `line 4 ("19,90")`, "!column Postcode"}
-		u.Has(u.importInConsole(db, trades), append(lines, "Nothing is imported yet")...)
+		u.Has(html.UnescapeString(u.importInConsole(db, trades)), append(lines, "Nothing is imported yet")...)
 		u.Has(u.refusal(db, trades, "trades"), append(lines, `--column "Price=text"`, "exit status 1")...)
-		u.Has(u.refusal(db, trades, "trades", "--dry-run", "--json"), `"questions":[{"kind":"text","column":"Booked"`, "exit status 1")
+		u.Has(u.refusal(db, trades, "trades", "--dry-run"), `"questions":[{"kind":"text","column":"Booked"`, "exit status 1")
 		u.Has(u.upload("/sql/"+db+"/files", trades), "Nothing was imported", "column=Price=text", "skip-invalid=true")
 
 		u.Has(u.command(db, trades, "chosen", "--column", "Booked=text", "--column", "Price=text"), "4 imported")
 		u.Has(u.upload("/sql/"+db+"/files", trades, "table", "posted", "column", "Booked=text", "column", "Price=text"), "4 imported")
-		u.Has(u.refusal(db, trades, "skipped", "--skip-invalid"), "3 imported", "exit status 1")
+		u.Has(u.refusal(db, trades, "skipped", "--skip-invalid"), `"imported":3`, "exit status 1")
 		u.Has(u.importInConsole(db, trades, "column-0", "date-dmy", "column-2", "decimal-point", "skip-invalid", "1"), "3 imported")
 		for _, table := range []string{"skipped", "trades"} {
 			u.Has(u.csv(db, `SELECT max("Booked"), max("Price") FROM `+table), "\n2026-01-03,1250")
 		}
 
 		u.command(db, first, "paid")
-		u.Has(u.importInConsole(db, second, "existing", "add"), `line 3 ("€5.00")`, "Nothing is imported yet")
+		u.Has(html.UnescapeString(u.importInConsole(db, second, "existing", "add")), `line 3 ("€5.00")`, "Nothing is imported yet")
 		u.Has(u.refusal(db, second, "paid"), `line 3 ("€5.00")`, "exit status 1")
 		u.Has(u.csv(db, "SELECT count(*) FROM paid"), "\n2\n")
 	}
@@ -105,7 +106,7 @@ func TestPreviewAsksOneQuestionAfterAnother(t *testing.T) {
 
 	confirm := func(file string, answers ...string) string {
 		fields, _ := u.answerAll(db, file, nil)
-		return u.upload("/sql/"+db+"/files", file, append(fields, answers...)...)
+		return html.UnescapeString(u.upload("/sql/"+db+"/files", file, append(fields, answers...)...))
 	}
 
 	file := u.write("sold.csv", "item,n,price\npen,1,1.50\nink,2,2.50\ncap,3,4.00\nTotal,7,\n")

@@ -68,8 +68,10 @@ func newImportCase(r *rand.Rand, dialect, table string) importCase {
 	if c.create != "" && dialect == "sqlite" && r.IntN(3) == 0 {
 		c.create += fmt.Sprintf("CREATE TRIGGER %s_seen AFTER INSERT ON %[1]s BEGIN UPDATE %[1]s SET kind = 'seen' WHERE id = NEW.id; END", table)
 	}
+
+	c.fields = []string{"keep-all-rows", "1"} // a row may happen to have the sum of the others
 	if r.IntN(3) == 0 {
-		c.fields = []string{"skip-invalid", "1"}
+		c.fields = append(c.fields, "skip-invalid", "1")
 	}
 
 	var file strings.Builder

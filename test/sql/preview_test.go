@@ -47,7 +47,7 @@ func (u uploader) command(database, path, table string, flags ...string) string 
 	return string(u.Plain(append([]string{"database", "import", database, path, "--table", table}, flags...)...))
 }
 
-// refusal runs 'database import', and returns all that it prints, with its exit status.
+// refusal runs 'database import', and returns its JSON, its error and its exit status.
 func (u uploader) refusal(database, path, table string, flags ...string) string {
 	return u.Outcome(append([]string{"database", "import", database, path, "--table", table}, flags...)...)
 }
@@ -120,7 +120,7 @@ func TestEveryOrderThatFitsIsOffered(t *testing.T) {
 		u.importInConsole(db, u.write("page.csv", "day,amount\n2010-05-31,4\n"))
 		file := u.write("page.csv", "day,amount\n10-06-01,1\n10-06-02,2\n")
 
-		u.Has(u.refusal(db, file, "page", "--dry-run"), "date-dmy or date-mdy or date-ymd")
+		u.Has(u.refusal(db, file, "page", "--dry-run"), `"day=date-dmy" or --column "day=date-mdy" or --column "day=date-ymd"`)
 		u.Has(u.preview(db, file), "Which date is this?", `value="date-dmy"`, `value="date-mdy"`, `value="date-ymd"`)
 		u.importInConsole(db, file, "existing", "add", "column-0", "date-ymd")
 		u.Has(u.csv(db, "SELECT max(day) FROM page"), "\n2010-06-02")
@@ -205,7 +205,7 @@ func TestPreviewSaysWhatReplacingDoes(t *testing.T) {
 			INSERT INTO item VALUES (1, 400, 'Oak'), (2, 90, 'Oak'), (3, 35, NULL); INSERT INTO sale VALUES (2)`)
 
 		all := u.write("item.csv", "id,price\n2,95\n1,420\n")
-		u.Has(u.preview(db, all), "with the same key", "empties the column “supplier”", "Values that go: 2")
+		u.Has(u.preview(db, all), "with the same id", "empties the column “supplier”", "Values that go: 2")
 		u.Has(u.preview(db, all, replace...), "!would fail", "Values that go: 2", "All rows were tried")
 		u.Has(u.preview(db, u.write("item.csv", "id,price\n1,420\n"), replace...), "The import would fail")
 		u.Has(u.importInConsole(db, all, "existing", "replace", "tried", ""), "Nothing is imported yet", "Values that go: 2")
@@ -231,7 +231,7 @@ func TestOrdinaryFilesNeedNoEditing(t *testing.T) {
 	more := u.write("paid.csv", "amount,branch,what\n1,North,a\n2,South\n")
 	u.Has(u.preview(db, more), "no column “branch”", "line 3 has 2", `name="pad-rows"`)
 	u.importInConsole(db, more, "existing", "add", "pad-rows", "1", "column-1", "omit")
-	u.command(db, more, "paid", "--pad-rows", "--omit", "branch")
+	u.command(db, more, "paid", "--pad-rows", "--omit", "branch", "--existing", "add")
 	u.Has(u.csv(db, "SELECT count(*), count(what) FROM paid"), "\n7,5")
 
 	born := u.write("born.csv", "born\n3/14/64\n1/30/69\n")
@@ -402,7 +402,7 @@ func TestDryRunNeedsOnlyTheRightToRead(t *testing.T) {
 	u.csv("shop", "CREATE TABLE t (n integer)")
 
 	dryRun := "database import shop " + u.write("t.csv", "n\n1\n0.5\n") + " --table t --dry-run"
-	u.Has(u.Outcome(strings.Fields(dryRun+" --json")...), `"read_as":"decimal-point"`, `"refused":1`, `"column":"n"`, "exit status 1")
+	u.Has(u.Outcome(strings.Fields(dryRun)...), `"read_as":"decimal-point"`, `"refused":1`, `"column":"n"`, "exit status 1")
 	u.Run(dryRun+" --insecure --password-stdin --user "+reader+" --connect "+n.Listen["sql"],
 		`"read_as":"decimal-point"`, `"not_tried":"permission denied`)
 }
