@@ -23,7 +23,7 @@ import (
 var localFlags = map[string]string{"import imap": "again", "import maildir": "again", "import mbox": "again",
 	"account import": "partial", "addressbook import": "partial", "calendar import": "partial",
 	"cluster join": "*", "database import": "existing", "demo": "*", "restore": "plain keep-closed", "serve": "*", "setup": "*", "start": "*", "upgrade": "*",
-	"spam sender block": "forged", "spam sender reject": "forged"}
+	"sieve import": "charset", "sql": "charset", "spam sender block": "forged", "spam sender reject": "forged"}
 
 // releasedFlags returns the flags of the last release by their commands.
 func releasedFlags(t *testing.T) map[string][]string {
