@@ -89,6 +89,11 @@ func TestImportsAreRightAndRepeatable(t *testing.T) {
 			})
 		}
 	}
+
+	run("a loss is accepted on the page", func(t *testing.T, r importRow) {
+		answer := r.upload(r.Visitor(r.address()), "/mail/contacts", "Name,Email\nIda Fox,ida@far.example,Ulm\n", "partial", "1")
+		r.check(fileKinds["vCard"], answer, fileKinds["vCard"].clean)
+	})
 }
 
 var fileKinds = map[string]fileKind{

@@ -171,11 +171,11 @@ func (u uploader) importsPerson(file string, seen []string) {
 
 		switch way {
 		case "command":
-			u.Outcome("addressbook", "import", address, file)
+			u.Outcome("addressbook", "import", address, file, "--partial")
 		case "settings":
-			own.upload(book+"/import", file)
+			own.upload(book+"/import", file, "partial", "1")
 		default:
-			own.upload("/mail/contacts", file)
+			own.upload("/mail/contacts", file, "partial", "1")
 		}
 		u.contains(way, own.Get(book+"/export"), seen[:4]...)
 	}

@@ -40,9 +40,10 @@ func (p *page) importFile() error {
 		return Invalid("collection.no-file")
 	}
 
-	bring := p.User.Import
+	user := p.User.Partial(upload.Fields.Has("partial"))
+	bring := user.Import
 	if groupware.IsDefault(p.One.Collection) {
-		bring = p.User.ImportByName
+		bring = user.ImportByName
 	}
 	result, err := bring(p.Context(), p.One.ID, upload.File, upload.Charset())
 	err = upload.AskCharset(p.Request.Request, path.Dir(p.URL.Path), err)

@@ -77,7 +77,7 @@ func (m *Room) importCards(r *http.Request, v *web.Visit, upload *web.Upload) (*
 		return nil, err
 	}
 
-	done, err := user.Import(r.Context(), book.ID, upload.File, upload.Charset())
+	done, err := user.Partial(upload.Fields.Has("partial")).Import(r.Context(), book.ID, upload.File, upload.Charset())
 	return &bookImport{Whole: true, Found: done.Found, Imported: done.Saved(), Already: done.Unchanged, Skipped: done.Skipped,
 		Problems: append(done.Problems, done.Notes...)}, err
 }
