@@ -225,7 +225,7 @@ func (w *Wanted) readPasswdLine(line string) error {
 var quotaRule = lazyregexp.New(`(?i)^userdb_quota_rule=\*:(storage|bytes)=(\d{1,12})(?:([kmgt])i?b?|(b))?$`)
 
 func (w *Wanted) readPasswdExtras(extras string) error {
-	for field := range strings.FieldsSeq(extras) {
+	for field := range strings.FieldsSeq(strings.Trim(extras, ":")) {
 		name, _, _ := strings.Cut(field, "=")
 		rule := quotaRule.FindStringSubmatch(strings.ToLower(field))
 
