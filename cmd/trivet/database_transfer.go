@@ -143,7 +143,7 @@ func (c databaseCommands) importDatabase(
 		}
 
 		if err := file.Layout.Err(); err != nil {
-			return fmt.Errorf("%w\nnothing was imported", err)
+			return fmt.Errorf("%w; nothing was imported", err)
 		}
 		if err := c.confirmLayout(file.Layout); err != nil {
 			return err

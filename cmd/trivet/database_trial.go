@@ -32,7 +32,7 @@ type dryRun struct {
 func (d dryRun) err(existing importtrial.Existing) error {
 	switch {
 	case d.Questions != nil:
-		return fmt.Errorf("%w\nnothing would be imported", d.Questions)
+		return fmt.Errorf("%w; nothing would be imported", d.Questions)
 	case d.Trial.Existing != nil && existing == "":
 		return d.Trial.Existing
 	case d.Trial.Problem != "":

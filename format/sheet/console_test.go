@@ -174,3 +174,14 @@ func TestValuesThatATableWouldCut(t *testing.T) {
 		}
 	}
 }
+
+func TestLongNameMeetsItsCutColumn(t *testing.T) {
+	name := strings.Repeat("n", shortName+7)
+	l, _, err := read(t, name+"\n1", Options{ShortNames: true, Types: map[string]string{name[:shortName]: "bigint"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := l.Err(); err != nil {
+		t.Errorf("got %v, want no question", err)
+	}
+}

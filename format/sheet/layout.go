@@ -230,6 +230,7 @@ func inspectOnce(file io.ReadSeeker, next *Options) (*Layout, error) {
 	o.Dialect = r.Dialect
 
 	names := o.namesOf(header)
+	o.typeLongNames(names)
 	if err := o.check(names); err != nil {
 		return nil, err
 	}
@@ -382,6 +383,16 @@ func (o Options) namesOf(header []string) (names []string) {
 		names = append(names, name)
 	}
 	return names
+}
+
+// typeLongNames adds to Types the names that the table has only in their cut form.
+func (o *Options) typeLongNames(names []string) {
+	o.Types = maps.Clone(o.Types)
+	for _, name := range names {
+		if declared, exists := o.Types[strings.ToLower(textutil.Truncate(name, shortName))]; exists && o.ShortNames {
+			o.Types[strings.ToLower(name)] = declared
+		}
+	}
 }
 
 func (o Options) check(names []string) error {

@@ -18,7 +18,7 @@ var (
 	dateName     = lazyregexp.New(`(?i)date|datum|fecha|تاريخ|time|birth|geburt|naissance|deadline|` +
 		`expir|fällig|échéance|ed$|(^|[ _])(day|tag|jour|día|due|dob|born|start|end|since|until|when|month|at|on|am)$`)
 	// surelyDates matches the names under which such numbers stop an import.
-	surelyDates = lazyregexp.New(`(?i)(^|[ _])date($|[ _])|datum$|^fecha|birthday`)
+	surelyDates = lazyregexp.New(`(?i)(^|[ _])date($|[ _])|datum$|^fecha|birthday|^(day|due|dob|born|deadline|fällig|échéance)$`)
 	numberName  = lazyregexp.New(`(?i)(^|[ _])(id|no|nr)\.?$|number|nummer|code|zip|plz|salary|gehalt`)
 )
 

@@ -21,7 +21,7 @@ func BenchmarkImport(b *testing.B) {
 		})
 		b.Run(fmt.Sprint("csv-", 10*n), func(b *testing.B) {
 			file := harness.RepeatedFile(b, "t.csv", "name;sum;day\n", "n%d;1.234,50;24.12.2026\n", 10*n)
-			measureImport(b, "database", "import", "d", file, "--table", "t", "--dry-run")
+			measureImport(b, "database", "import", "d", file, "--table", "t", "--dry-run", "--parts")
 		})
 	}
 }

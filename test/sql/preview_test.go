@@ -238,7 +238,7 @@ func TestOrdinaryFilesNeedNoEditing(t *testing.T) {
 	u.Has(u.importInConsole(db, born), "Which century?", "Nothing is imported yet")
 	u.Has(u.Outcome("database", "import", db, born, "--table", "born"), `--century "born=past"`, "exit status 1")
 	u.importInConsole(db, born, "century-0", "past")
-	u.command(db, born, "born", "--century", "past")
+	u.command(db, born, "born", "--century", "past", "--existing", "add")
 	u.Has(u.csv(db, "SELECT min(born), max(born), count(*) FROM born"), "\n1964-03-14,1969-01-30,4")
 
 	u.csv("sqlite", "CREATE TABLE due (day date)")

@@ -132,6 +132,9 @@ func (r *review) Column(i int) reviewedColumn {
 	c := reviewedColumn{Column: r.Columns[i], Readings: r.readings(i), Values: asShown}
 	c.Asks = asks(c.Column, r.asked)
 	c.Stops = r.Stops(c.Name)
+	if c.Asks && c.Doubtful() && c.Reason != sheet.Ambiguous && c.Stops == nil { // a serial date
+		c.Stops = []web.Phrase{c.Because()}
+	}
 	c.Stored = asStored + url.QueryEscape(c.Name)
 	if !c.Asks {
 		c.Proposed = c.Reading
