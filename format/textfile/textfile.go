@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
@@ -191,7 +192,12 @@ type validator struct {
 
 // Transform implements transform.Transformer.
 func (v *validator) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
-	nDst, nSrc, err = encoding.UTF8Validator.Transform(dst, src, atEOF)
+	if len(src) <= len(dst) && utf8.Valid(src) { // several times as fast as the validator, which copies byte by byte
+		nDst, nSrc = copy(dst, src), len(src)
+	} else {
+		nDst, nSrc, err = encoding.UTF8Validator.Transform(dst, src, atEOF)
+	}
+
 	v.lines.add(src[:nSrc])
 	v.begun = lastLine(append(v.begun, src[max(nSrc-shownBytes, 0):nSrc]...))
 	if err != encoding.ErrInvalidUTF8 {
