@@ -175,7 +175,7 @@ func TestImportAndExport(t *testing.T) {
 	}
 	dan.Want("STATUS Sent (MESSAGES)", "MESSAGES 2")
 	dan.Want("STATUS Another (MESSAGES UNSEEN)", "(MESSAGES 1 UNSEEN 1)")
-	showsProgress(n, t, "maildir", dir, "--account", "dan@"+domain, "--into", "Again")
+	showsProgress(n, t, "maildir", dir, "--account", "admin@"+domain, "--into", "Again")
 	if _, err := n.Try("", "import", "maildir", dir, "--account", "nobody@"+domain); err == nil || !strings.Contains(err.Error(), "nobody") {
 		t.Errorf("an account that is not there: %v", err)
 	}
