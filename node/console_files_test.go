@@ -208,7 +208,7 @@ func TestConsoleTransfer(t *testing.T) {
 		t.Errorf("by CSV: %q, want %v", got, table)
 	}
 
-	ann.imports("1 table, 3 rows", "one", "more.CSV", table, "table", "thing")
+	ann.imports("1 table, 3 rows", "one", "more.CSV", table, "table", "thing", "existing-rows", "add")
 	if got := ann.Shown("one",
 		"SELECT count(*), sum(id), sum(price), max(typeof(code)), "+
 			"sum(name IS NULL) FROM thing"); got != "6 12 7 text 2\n" {
@@ -253,7 +253,7 @@ func TestConsoleTransferIsRefused(t *testing.T) {
 	ann.refuses(400, "not authorized", "one", "x.sql",
 		"CREATE TABLE x (a); ATTACH '"+stolen+"' AS s; CREATE TABLE s.t (a);")
 	ann.refuses(400, "line 2", "one", "x.sql", "CREATE TABLE x (a);\nVACUUM INTO '"+stolen+"'")
-	ann.refuses(400, "not SQL in UTF-8", "one", "x.sql", good)
+	ann.refuses(400, "not a text file", "one", "x.sql", good)
 	ann.refuses(400, "its end is missing", "one", "x.sql", "BEGIN; CREATE TABLE x (a);")
 	ann.refuses(400, "wrong number of fields", "one", "x.csv", "a,b\n1,2\n3\n")
 	ann.refuses(507, "over its quota", "small", "x.sqlite",
@@ -296,7 +296,7 @@ func TestConsoleTransferPrivileges(t *testing.T) {
 	t.Parallel()
 	ann, writer, reader, other := newVisitors(t)
 	ann.imports("1 table, 1 row", "one", "x.sql",
-		"CREATE TABLE item (a);INSERT INTO item VALUES (1)")
+		"CREATE TABLE item (a INTEGER);INSERT INTO item VALUES (1)")
 
 	if got := reader.download("item.csv",
 		"/sql/one/export?format=csv&table=item"); got != "a\n1\n" {
@@ -393,12 +393,12 @@ func TestConsoleImportNamesSkippedRows(t *testing.T) {
 	t.Parallel()
 	ann, _, _, _ := newVisitors(t)
 	ann.imports("Found 1: 1 imported", "one", "t.sql",
-		"CREATE TABLE t (name UNIQUE, n INTEGER); INSERT INTO t VALUES ('a', 1)")
+		"CREATE TABLE t (name, n INTEGER CHECK (n <> 2)); INSERT INTO t VALUES ('a', 1)")
 
 	const file = "name,n\na,2\nb,3\nc\nTotal,5\n"
 	_, page := ann.upload("one", "t.csv", file, "skip-invalid", "1")
 	for _, want := range []string{"Found 4: 1 imported, 0 already here, 3 skipped.",
-		"line 2: the table refuses it: UNIQUE", "line 4 has 1", "Skipped line 5, a total"} {
+		"line 2: the table refuses it: CHECK", "line 4 has 1", "Skipped line 5, a total"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("%q is missing: %s", want, noticeOf(page))
 		}
