@@ -95,10 +95,11 @@ func (a appender) stage(batch []loaded) (commit func() error, err error) {
 	}
 	return func() error {
 		defer func() { a.idle <- d }()
-		if err := a.noteUnsent(d, unsent); err != nil {
+		known := a.noteUnsent(unsent)
+		if err := complete(); err != nil {
 			return err
 		}
-		return complete()
+		return a.remember(d, known) // only now, since the session was in the middle of its APPEND
 	}, nil
 }
 
@@ -138,9 +139,8 @@ func (a appender) adopt(d *Session, payload []byte) (uint32, error) {
 	return same[0], nil
 }
 
-// noteUnsent records messages that are unreadable or already present.
-func (a appender) noteUnsent(d *Session, messages []loaded) error {
-	var known []loaded
+// noteUnsent counts messages that are unreadable or known, and returns the latter.
+func (a appender) noteUnsent(messages []loaded) (known []loaded) {
 	for _, m := range messages {
 		if m.err != nil {
 			a.skip(m.Message, m.err)
@@ -156,7 +156,7 @@ func (a appender) noteUnsent(d *Session, messages []loaded) error {
 		a.drops.add(m.describe(a.box), m.dropped)
 		a.progress.Step(1)
 	}
-	return a.remember(d, known)
+	return known
 }
 
 // oneByOne appends messages singly, and skips those that are refused. A full account ends the

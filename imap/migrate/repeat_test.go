@@ -117,3 +117,13 @@ func TestJournalHidesNoMailAfterRestore(t *testing.T) {
 	restored.run(openMbox(dir), Options{}, 1, 0, 0)
 	restored.has("INBOX: one")
 }
+
+func TestLongerFileAddsOnlyItsNewMessages(t *testing.T) {
+	t.Parallel()
+	a := newAccount(t)
+	a.run(openMbox(writeFiles(t, map[string]string{"Inbox": mboxOf("one")})), Options{}, 1, 0, 0)
+
+	a.forgetJournal()
+	a.run(openMbox(writeFiles(t, map[string]string{"Inbox": mboxOf("one") + mboxOf("two") + mboxOf("three")})), Options{}, 2, 1, 0)
+	a.has("INBOX: one, three, two")
+}
