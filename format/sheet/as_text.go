@@ -23,6 +23,7 @@ var (
 	// phoneLabel follows a [phoneName] in address books: "Phone 1 - Value", "Tel. (work)".
 	phoneLabel   = lazyregexp.New(`(?i)\W+(value|home|work|\(.*\))$`)
 	sortableDate = lazyregexp.New(`^\d{4}-\d\d-\d\d([T ]|$)`)
+	unixSeconds  = lazyregexp.New(`^\d{9,10}(\.\d+)?$`)
 	plainNumber  = lazyregexp.New(`^\s*[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?\s*$`)
 )
 
@@ -117,10 +118,15 @@ func (c *Column) staysText(v any) bool {
 	return true
 }
 
+// isForTable reports whether the table's type has its own meaning for a cell: infinity, or Unix seconds.
+func (g *guess) isForTable(cell string) bool {
+	return g.target.typed() && notFinite.MatchString(cell) || g.target == timeTarget && unixSeconds.MatchString(cell)
+}
+
 // add counts the column's cell in a row.
 func (c *census) add(l *Layout, row record) {
 	cell, kind := row.fields[c.column.field], row.kind(c.column.field)
-	if !c.guess.counts(cell, kind) || notFinite.MatchString(cell) && c.guess.target.typed() {
+	if !c.guess.counts(cell, kind) || c.guess.isForTable(cell) {
 		return
 	}
 

@@ -185,7 +185,7 @@ func (g *guess) cells() (n int) {
 
 // check returns an error if a cell does not fit the reading chosen for its column, or is odd and to be skipped.
 func (g *guess) check(cell string, kind kind, line int) error {
-	if usual, skipsOdd := g.options.usual[g.name]; skipsOdd && !g.isNull(cell) && !g.leavesToTable(cell) && !usual.admits(cell, kind) {
+	if usual, skipsOdd := g.options.usual[g.name]; skipsOdd && !g.isNull(cell) && !g.isForTable(cell) && !usual.admits(cell, kind) {
 		return fmt.Errorf("line %d, column %s: %.40q is not written like the other values", line, g.name, cell)
 	}
 	if g.fixed != Chosen || g.isNull(cell) {

@@ -80,6 +80,10 @@ func TestBrowserFiles(t *testing.T) {
 	if err := os.WriteFile(file, []byte("id,name\n3,Nuts & Co\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	twice := filepath.Join(t.TempDir(), "maker.csv")
+	if err := os.WriteFile(twice, []byte("id,name\n6,x\n6,y\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	again := filepath.Join(t.TempDir(), "maker.csv")
 	if err := os.WriteFile(again, []byte("id,name\n4,x\n5,y\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -101,7 +105,7 @@ func TestBrowserFiles(t *testing.T) {
 	}
 	confirming(file, "Rows imported: 1.")
 	b.Open("/sql/shop/files")
-	confirming(file, "UNIQUE constraint failed")
+	confirming(twice, "UNIQUE constraint failed")
 	b.Until(`!!document.querySelector("[name=file]").value`) // it can be sent again
 	b.Shots("files")
 	sums := filepath.Join(t.TempDir(), "sums.txt")
@@ -126,7 +130,7 @@ func TestBrowserFiles(t *testing.T) {
 	}
 	b.WithoutScript()
 	b.Open("/sql/shop/files")
-	confirming(file, "UNIQUE constraint failed")
+	confirming(twice, "UNIQUE constraint failed")
 	b.Shots("files-refused")
 	confirming(again, "Rows imported: 2.")
 	if got := string(n.Command("", "sql", "-d", "shop", "-c", "SELECT count(*) || ' makers' AS n FROM maker")); !strings.Contains(got, "5 makers") {
