@@ -262,7 +262,8 @@ func (b *binder) mergeColumns(s *syntax.Source, x, y match) (c column, test stri
 		c.owner = y.relation
 	}
 
-	if c.address = x.address && y.address; x.address != y.address {
+	c.address, c.envelope = x.address && y.address, x.envelope || y.envelope
+	if x.address != y.address || c.envelope {
 		left = "(" + left + ") COLLATE " + mailview.AddressCollation
 	}
 	return c, left + " = " + right

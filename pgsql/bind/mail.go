@@ -47,10 +47,10 @@ func (b *binder) compareAsAddresses(values []value) {
 		return
 	}
 
-	// The views have addresses in lower case, and an index on lower(email) needs the binary order.
+	// Most views have addresses in lower case, and an index on lower(email) needs the binary order.
 	collation := "BINARY"
 	for _, v := range values {
-		if !v.address && (v.node == nil || !b.isLowerCall(v.node)) {
+		if v.envelope || !v.address && (v.node == nil || !b.isLowerCall(v.node)) {
 			collation = mailview.AddressCollation
 		}
 	}

@@ -103,7 +103,7 @@ func (b *binder) postgreSQLColumn(n *syntax.Name) value {
 	b.resolveColumn(n, m)
 	return value{Type: m.Type, name: m.name, column: true, width: m.width, enum: m.enum, elementEnum: m.elementEnum,
 		numericAffinity: m.numericAffinity, base: m.base, notNull: m.notNull && !m.relation.optional,
-		traits: traits{address: m.address}}
+		traits: traits{address: m.address, envelope: m.envelope}}
 }
 
 // checkUnknown refuses a name that is no column, unless it stands for the row of a table. Names in
@@ -181,7 +181,7 @@ func (b *binder) postgreSQLStar(n *syntax.Star) (columns []column) {
 		list = append(list, sql)
 		columns = append(columns, column{origin: sql, value: value{Type: m.Type, name: m.name, edit: edit,
 			column: true, width: m.width, enum: m.enum, elementEnum: m.elementEnum, base: m.base,
-			numericAffinity: m.numericAffinity, notNull: m.notNull && !m.relation.optional, traits: traits{address: m.address}}})
+			numericAffinity: m.numericAffinity, notNull: m.notNull && !m.relation.optional, traits: traits{address: m.address, envelope: m.envelope}}})
 	}
 
 	b.recordStar(n, members)

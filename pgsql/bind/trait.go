@@ -22,6 +22,8 @@ type traits struct {
 	mailTime bool
 	// address marks an address of the mail views, which compares without case.
 	address bool
+	// envelope marks such an address that may have capitals.
+	envelope bool
 }
 
 // traitsOf returns the traits that any of the values has.
@@ -31,6 +33,7 @@ func traitsOf(values ...value) (t traits) {
 		t.wholeField = t.wholeField || v.wholeField
 		t.mailTime = t.mailTime || v.mailTime
 		t.address = t.address || v.address
+		t.envelope = t.envelope || v.envelope
 	}
 	return t
 }
@@ -78,6 +81,7 @@ func (b *binder) markMailColumns(t *schema.Table, columns []column) {
 		if c := b.find(columns, declared.Name); c != nil {
 			c.mailTime = declared.Type.Is(types.Timestamp)
 			c.address = mailview.IsAddress(declared.Name)
+			c.envelope = mailview.IsEnvelope(t.Name, declared.Name)
 		}
 	}
 }

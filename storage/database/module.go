@@ -398,7 +398,7 @@ func columnOfScan(tls *libc.TLS, cursor, result uintptr, column int32) int32 {
 	if err != nil {
 		return s.at.set.failed(err)
 	}
-	if source != nil || s.at.table.Columns[column].Caseless {
+	if source != nil || s.at.table.Columns[column].Lowered {
 		value = inLowerCase(value)
 	}
 	return cvalue.SetResult(tls, result, value)

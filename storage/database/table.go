@@ -43,9 +43,10 @@ type TableColumn struct {
 	Sortable bool
 	// Argument marks a hidden column that is a required argument of a table-valued function.
 	Argument bool
-	// Caseless gives the column its text in lower case, and the collation of addresses. The table is told of
-	// values in lower case.
+	// Caseless gives the column the collation of addresses. The table is told of values in lower case.
 	Caseless bool
+	// Lowered gives the column its text in lower case.
+	Lowered bool
 	// Several says that a row has several values in the column, of which it shows one. The table is told of every
 	// equality with constants, by [OpHas] or [OpIn], and must show a value that satisfies it.
 	Several bool

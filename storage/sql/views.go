@@ -314,6 +314,7 @@ func (t *viewTable) table(v *viewer) database.Table {
 		out.Columns = append(out.Columns, database.TableColumn{Name: c.name, Type: c.kind,
 			Key: max(c.key, 0), Argument: c.key == argument,
 			Caseless:   mailview.IsAddress(c.name),
+			Lowered:    mailview.IsAddress(c.name) && !mailview.IsEnvelope(t.name, c.name),
 			Several:    (t == &viewEmail || t == &viewMyEmail) && c.name == "mailbox",
 			Sortable:   t == &viewMessage && c.name == sortedColumn,
 			Searchable: (t == &viewMessage || t == &viewEmail || t == &viewMyEmail) && searchedColumns[c.name] != 0})

@@ -106,8 +106,8 @@ var viewRefusal = viewTable{name: "refusal", text: "Mail that was refused in the
 	"temporarily (4xx) or permanently (5xx). An account sees mail to it and from it.",
 	columns: []viewColumn{
 		{"at", kindTime, 0.01, ""},
-		{"sender", kindText, 0, "reverse path, in lower case"},
-		{"recipient", kindText, 0, "address, in lower case"},
+		{"sender", kindText, 0, "reverse path"},
+		{"recipient", kindText, 0, "address"},
 		{"remote", kindText, 0, "address of the client"},
 		{"code", kindText, 0, "SMTP reply code, such as 550"},
 		{"reason", kindText, 0, "the text of the reply"},

@@ -178,6 +178,28 @@ func TestAddressesCompareWithoutCase(t *testing.T) {
 	f.expectRows(entrance{"sqlite", ""}, "SELECT * FROM customer JOIN mail.recipient USING (address)", "error: join with ON")
 }
 
+func TestEnvelopesKeepTheirCase(t *testing.T) {
+	f := newMailFixture(t)
+	mail := &storagetest.Fixture{T: t, Store: f.store}
+	ann, err := f.store.AccountByAddress(t.Context(), "ann@example.org")
+	mail.Must(err)
+	_, err = f.store.Deliver(t.Context(), storage.Delivery{Content: mail.Content([]byte("From: cy@far.test\r\n\r\nhello\r\n")),
+		Recipients: []int64{ann.ID}, Trail: &storage.Trail{ID: "first", Via: "ESMTP", Sender: "Cy@far.test"}})
+	mail.Must(err)
+
+	const senders, written = "SELECT sender FROM mail.delivery d WHERE ", `"Cy@far.test"`
+	for _, e := range mailEntrances {
+		for _, condition := range []string{"sender = 'cY@far.test'", "sender = lower('CY@far.test')", "sender LIKE 'cy@%'",
+			"sender IN (SELECT from_address FROM mail.message)", "EXISTS (SELECT 1 FROM mail.message m WHERE m.from_address = d.sender)"} {
+			f.expectRows(e, senders+condition, written)
+		}
+	}
+	for _, e := range mailEntrances[3:] {
+		f.expectRows(e, "SELECT sender FROM customer c JOIN mail.delivery d ON lower(c.address) = d.sender", written)
+	}
+	f.expectRows(entrance{"mail", "sqlite"}, senders+"sender GLOB 'cy@*'", written)
+}
+
 func TestAddressesAreLookedUpInOwnIndex(t *testing.T) {
 	f := newMailFixture(t)
 	for _, e := range mailEntrances[3:] {

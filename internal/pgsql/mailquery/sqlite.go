@@ -17,6 +17,7 @@ import (
 func (r *rewriter) ignoreCase(t test, values []value) {
 	left := t.operands[0]
 	if t.op == "GLOB" && values[0].kind == address {
+		r.Wrap("pg_lower(", left, ")")
 		r.Wrap("pg_lower(", t.operands[1], ")")
 	}
 	if !comparisons.Has(t.op) {

@@ -40,13 +40,23 @@ const MayMatch = "pg_may_match"
 // AddressCollation compares addresses.
 const AddressCollation = "pg_citext"
 
-// IsAddress reports whether the views' columns of a name have addresses or domains. Those are in lower case, and compare
-// without case.
+// IsAddress reports whether the views' columns of a name have addresses or domains. Those compare without case, and
+// are in lower case unless [IsEnvelope] holds.
 func IsAddress(column string) bool {
 	switch column {
 	case "account", "address", "domain", "from_address", "organizer", "recipient", "recipients", "reply_to", "sender",
 		"sender_account", "who":
 		return true
+	}
+	return false
+}
+
+// IsEnvelope reports whether a column has addresses as SMTP has carried them. They keep their case, which another
+// server may heed.
+func IsEnvelope(view, column string) bool {
+	switch view {
+	case "delivery", "event", "queue", "refusal":
+		return column == "sender" || column == "recipient"
 	}
 	return false
 }
