@@ -50,13 +50,14 @@ func mayBeValue(cell string) bool {
 
 func isLetter(b byte) bool { return 'a' <= b|0x20 && b|0x20 <= 'z' }
 
-var months = strings.Fields("jan feb mar apr may jun jul aug sep oct nov dec")
+const months = "jan feb mar apr may jun jul aug sep oct nov dec"
 
 // namesMonth reports whether a word of a cell begins like a month.
 func namesMonth(cell string) bool {
 	for i := 0; i+3 <= len(cell); i++ {
 		beginsWord := isLetter(cell[i]) && (i == 0 || !isLetter(cell[i-1]))
-		if beginsWord && slices.Contains(months, string([]byte{cell[i] | 0x20, cell[i+1] | 0x20, cell[i+2] | 0x20})) {
+		if beginsWord && isLetter(cell[i+1]) && isLetter(cell[i+2]) &&
+			strings.Contains(months, string([]byte{cell[i] | 0x20, cell[i+1] | 0x20, cell[i+2] | 0x20})) {
 			return true
 		}
 	}
@@ -75,7 +76,7 @@ func spellingOf(cell string, k kind) (s spelling) {
 
 	tryDates := mayBeDate(cell)
 	for i, r := range spelledReadings {
-		isDate := dateLayouts[r] != nil
+		isDate := r.isOrder()
 		if isDate && !tryDates {
 			break
 		}

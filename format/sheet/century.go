@@ -41,7 +41,7 @@ func (o Options) centuryOf(name string) string { return cmp.Or(o.Centuries[name]
 
 // inCentury moves a date whose year has two digits into a century. Without one, the years are 1969 to 2068.
 func (r Reading) inCentury(v value, century string) value {
-	if century == "" || !v.unsure || dateLayouts[r] == nil {
+	if century == "" || !v.unsure || !r.isOrder() {
 		return v
 	}
 

@@ -57,7 +57,7 @@ func (h *hypothesis) admits(v value, cell string, line int) bool {
 	return (v.unit == "" || v.unit == h.unit) && !(h.unit == "%" && h.bare)
 }
 
-func (h *hypothesis) isDate() bool { return dateLayouts[h.Reading] != nil || h.Reading == serialDate }
+func (h *hypothesis) isDate() bool { return h.isOrder() || h.Reading == serialDate }
 
 // doubt returns a cell that suggests keeping the column as text, or the zero Cell.
 func (h *hypothesis) doubt() Cell {
@@ -97,8 +97,9 @@ type guess struct {
 	name             string
 	options          Options
 	target           target
-	declared         string // the type of the table's column, in lower case
-	fixed            Reason // why the reading was fixed in advance; empty if it is inferred
+	declared         string  // the type of the table's column, in lower case
+	fixed            Reason  // why the reading was fixed in advance; empty if it is inferred
+	chosen           Reading // by the user
 	left             []*hypothesis
 	first            Cell
 	decisive         Cell               // the last cell that eliminated a reading
@@ -113,6 +114,7 @@ type guess struct {
 	century          string             // see [Options].Centuries
 	isPhone, isMoney bool               // the name says so
 
+	isWallClock  bool // the table's column has no zone
 	hasShortHour bool // as in 9:30, which sorts after 10:00
 
 	sampled, numbers        int // the first cells, and how many of them are numbers
@@ -142,12 +144,13 @@ func newGuess(name string, o Options) *guess {
 	g.isPhone = phoneName.MatchString(name)
 	g.isMoney = moneyName.MatchString(name)
 	g.declared = strings.ToLower(o.Types[strings.ToLower(name)])
+	g.isWallClock = g.declared != "" && !instantType.MatchString(g.declared)
 
 	readings := g.target.readings()
 	typedFile := o.Lossless || o.JSON || o.Sheet != ""
 	switch chosen, ok := o.Columns[name]; {
 	case ok:
-		g.fixed, readings = Chosen, []Reading{chosen}
+		g.fixed, g.chosen, readings = Chosen, chosen, []Reading{chosen}
 	case g.target == textTarget:
 		g.fixed, readings = ByTable, []Reading{Text}
 	case o.Lossless && g.target != newColumn, typedFile && g.target != newColumn && !g.target.typed():
@@ -183,7 +186,8 @@ func (g *guess) cells() (n int) {
 	return n
 }
 
-// check returns an error if a cell does not fit the reading chosen for its column, or is odd and to be skipped.
+// check returns an error if a cell does not fit the reading chosen for its column, or is odd and to be skipped. It
+// runs beside add, so it reads nothing that add changes.
 func (g *guess) check(cell string, kind kind, line int) error {
 	if usual, skipsOdd := g.options.usual[g.name]; skipsOdd && !g.isNull(cell) && !g.isForTable(cell) && !usual.admits(cell, kind) {
 		return fmt.Errorf("line %d, column %s: %.40q is not written like the other values", line, g.name, cell)
@@ -191,8 +195,8 @@ func (g *guess) check(cell string, kind kind, line int) error {
 	if g.fixed != Chosen || g.isNull(cell) {
 		return nil
 	}
-	if _, ok := g.left[0].readTyped(cell, kind); !ok && !g.leavesToTable(cell) {
-		return misfit(g.name, g.left[0].Reading, cell, line)
+	if _, ok := g.chosen.readTyped(cell, kind); !ok && !g.leavesToTable(cell) {
+		return misfit(g.name, g.chosen, cell, line)
 	}
 	return nil
 }
@@ -217,7 +221,7 @@ func (g *guess) add(cell string, kind kind, line int) {
 	g.kinds[kind]++
 	if allDigits(cell) {
 		g.digitCells++
-	} else if mayBeValue(cell) {
+	} else if !g.target.typed() && mayBeValue(cell) {
 		g.otherValues++
 	}
 

@@ -42,9 +42,15 @@ const (
 
 func (in *csvInput) Read(p []byte) (int, error) {
 	n, err := in.r.Read(p)
-	for i, c := range p[:n] {
-		in.text = append(in.text, c)
-		if c == '"' && in.place == inText {
+	for i := 0; i < n; i++ {
+		if c := p[i]; c == '\n' && in.place != inQuotes {
+			plain := plainLines(p[i:n])
+			in.text = append(in.text, p[i:i+plain]...)
+			i += plain
+		}
+
+		in.text = append(in.text, p[i])
+		if p[i] == '"' && in.place == inText {
 			p[i] = '_'
 			in.lastMasked = in.offset + int64(len(in.text))
 		}
@@ -55,6 +61,12 @@ func (in *csvInput) Read(p []byte) (int, error) {
 		}
 	}
 	return n, err
+}
+
+// plainLines returns how far a text, which begins with a line end, has only short lines without quotes.
+func plainLines(text []byte) int {
+	text, _, _ = bytes.Cut(text[:min(len(text), maxFields)], []byte(`"`))
+	return bytes.LastIndexByte(text, '\n')
 }
 
 // advance moves past c, the last byte of the text.

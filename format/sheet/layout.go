@@ -240,18 +240,19 @@ func inspectOnce(file io.ReadSeeker, next *Options) (*Layout, error) {
 	for i, name := range names {
 		guesses[i] = newGuess(name, o)
 	}
-	s := &sieve{layout: l, header: header, next: next, keep: func(row record) error {
-		return l.addRow(guesses, row)
-	}}
-	add := s.add
-	if o.KeepAllRows || o.isExact() {
-		add = s.keep
-	}
-	err = r.rows(add, l.skipInvalid)
+	err = feed(guesses, func(pass func(record) error) error {
+		keep := func(row record) error { return l.addRow(guesses, row, pass) }
+		if o.KeepAllRows || o.isExact() {
+			return r.rows(func(row record) error { return keep(row.clone()) }, l.skipInvalid)
+		}
+
+		s := &sieve{layout: l, header: header, next: next, keep: keep}
+		if err := r.rows(s.add, l.skipInvalid); err != nil {
+			return err
+		}
+		return s.finish()
+	})
 	l.ShortRows = r.shortRows
-	if err == nil {
-		err = s.finish()
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -274,8 +275,8 @@ func inspectOnce(file io.ReadSeeker, next *Options) (*Layout, error) {
 	return l, nil
 }
 
-// addRow feeds a row to the guesses, or marks it invalid if a cell does not fit a chosen reading.
-func (l *Layout) addRow(guesses []*guess, row record) error {
+// addRow counts a row and passes it on, or marks it invalid if a cell does not fit a chosen reading.
+func (l *Layout) addRow(guesses []*guess, row record, pass func(record) error) error {
 	for i, g := range guesses {
 		if err := g.check(row.fields[i], row.kind(i), row.line); err != nil {
 			return l.skipInvalid(row.line, err)
@@ -284,13 +285,9 @@ func (l *Layout) addRow(guesses []*guess, row record) error {
 
 	l.Rows++
 	if len(l.sample) < sampleRows && row.size() < lookAheadBytes {
-		l.sample = append(l.sample, row.clone())
+		l.sample = append(l.sample, row)
 	}
-
-	for i, g := range guesses {
-		g.add(row.fields[i], row.kind(i), row.line)
-	}
-	return nil
+	return pass(row)
 }
 
 func (l *Layout) skipInvalid(line int, problem error) error {

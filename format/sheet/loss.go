@@ -23,7 +23,7 @@ func (g *guess) loses(cell string, k kind) bool {
 	case g.declared == "date":
 		return !midnight.MatchString(cell)
 	}
-	return k != timeKind && !instantType.MatchString(g.declared) && notAtZero.MatchString(cell)
+	return k != timeKind && g.isWallClock && strings.LastIndexAny(cell, "+-") > strings.IndexByte(cell, ':') && notAtZero.MatchString(cell)
 }
 
 // isCode reports whether digits would lose their leading zero, or the plus sign of a telephone number. With

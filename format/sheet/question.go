@@ -248,7 +248,7 @@ func (c Column) askText() Question {
 		q.Cells, q.Count = []Cell{t.usual.first}, 0
 		q.Answers = c.readAs(Text, t.usual.reading())
 		if c.target == textTarget { // only an empty column can be widened
-			q.Answers[1] = Answer{"widen", c.Name + "=" + map[bool]string{true: "date", false: "numeric"}[dateLayouts[t.usual.reading()] != nil]}
+			q.Answers[1] = Answer{"widen", c.Name + "=" + map[bool]string{true: "date", false: "numeric"}[t.usual.reading().isOrder()]}
 		}
 	case t.Odd == 0:
 		q.Problem = "sums and sorting would be wrong, because numbers or dates would be stored as text"

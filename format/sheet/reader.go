@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"trivet/format/textfile"
@@ -170,7 +171,7 @@ func (r *Reader) unread(row record) {
 
 func (r *Reader) nextCSV() (record, error) {
 	row, err := r.readCSV()
-	for err == nil && filled(row.fields) == 0 && r.width != 1 {
+	for err == nil && !slices.ContainsFunc(row.fields, isFilled) && r.width != 1 {
 		r.EmptyRows++
 		row, err = r.readCSV()
 	}
@@ -225,9 +226,11 @@ func (r *Reader) noteQuotes(row *record, text []byte) {
 	}
 }
 
+func isFilled(field string) bool { return strings.TrimSpace(field) != "" }
+
 func filled(record []string) (n int) {
 	for _, field := range record {
-		if strings.TrimSpace(field) != "" {
+		if isFilled(field) {
 			n++
 		}
 	}

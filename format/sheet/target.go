@@ -70,7 +70,7 @@ func (g *guess) leavesToTable(cell string) bool {
 
 // wouldGuess reports whether the table would give a cell one of two possible readings.
 func (t target) wouldGuess(cell string) bool {
-	return t == timeTarget && hasOpenOrder(cell) || t == numberTarget && threeDecimals.MatchString(cell)
+	return t == timeTarget && hasOpenOrder(cell) || t == numberTarget && endsInGroup(strings.TrimSpace(cell)) && threeDecimals.MatchString(cell)
 }
 
 // readings returns the readings that may be guessed for the column. The last is Text.

@@ -27,7 +27,8 @@ func (h *hypothesis) noteCentury(v value, cell string, line int) {
 
 // noteZone counts a date or time if it has no offset.
 func (g *guess) noteZone(cell string, line int) {
-	if !strings.ContainsAny(cell, "0123456789") || zonedClock.MatchString(cell) {
+	mayBeZoned := strings.ContainsAny(cell, ":T") || leadingDigits(cell) > len("20060102")
+	if g.isWallClock || !strings.ContainsFunc(cell, isDigit) || mayBeZoned && zonedClock.MatchString(cell) {
 		return
 	}
 

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 // verdict classifies a row as data or as a total.
@@ -20,11 +21,19 @@ const (
 
 // The labels of rows that sum up others, in lower case.
 var (
-	totalLabels = strings.Fields(`total totals totale totaal totaux totales subtotal sub-total
+	totalLabels = setOf(`total totals totale totaal totaux totales subtotal sub-total
 		sous-total sum somme suma somma summe gesamtsumme zwischensumme endsumme teilsumme ergebnis
 		gesamtergebnis teilergebnis gesamt insgesamt gesamtbetrag razem итого 合計 合计 σ المجموع`)
-	meanLabels = strings.Fields(`average mean durchschnitt mittelwert moyenne promedio`)
+	meanLabels = setOf(`average mean durchschnitt mittelwert moyenne promedio`)
 )
+
+func setOf(words string) map[string]bool {
+	set := map[string]bool{}
+	for word := range strings.FieldsSeq(words) {
+		set[word] = true
+	}
+	return set
+}
 
 // label is the first cell of a row that has letters.
 type label struct {
@@ -32,6 +41,26 @@ type label struct {
 	isTotal bool // the cell begins or ends with a total label: "Total 2026", "North Total"
 	isExact bool // the cell has no other words
 	isMean  bool
+}
+
+// labelStarts has the pairs of letters with which the labels in ASCII begin.
+var labelStarts = func() (starts [32][32]bool) {
+	for _, labels := range []map[string]bool{totalLabels, meanLabels} {
+		for word := range labels {
+			starts[word[0]%32][word[1]%32] = true
+		}
+	}
+	return starts
+}()
+
+// mayHaveLabel is a quick test that each cell with a label passes. It spares most rows the search for words.
+func mayHaveLabel(cell string) bool {
+	for i := range len(cell) - 1 {
+		if (i == 0 || !isLetter(cell[i-1])) && (cell[i] >= utf8.RuneSelf || labelStarts[cell[i]%32][cell[i+1]%32]) {
+			return true
+		}
+	}
+	return false
 }
 
 func labelOf(row []string) label {
@@ -42,14 +71,22 @@ func labelOf(row []string) label {
 	if at < 0 || len(row[at]) > longest {
 		return label{at: at}
 	}
-	words := strings.FieldsFunc(strings.ToLower(row[at]),
-		func(r rune) bool { return unicode.IsSpace(r) || r == ':' })
-	among := func(labels []string) bool {
-		return slices.Contains(labels, words[0]) || slices.Contains(labels, words[len(words)-1])
+	if !mayHaveLabel(row[at]) {
+		return label{at: at}
 	}
-	l := label{at: at, isMean: among(meanLabels)}
-	l.isTotal = l.isMean || among(totalLabels)
-	l.isExact = l.isTotal && (len(words) == 1 || len(words) == 2 && words[0] == "grand")
+
+	var first, last string
+	words := 0
+	for last = range strings.FieldsFuncSeq(row[at], func(r rune) bool { return r == ':' || unicode.IsSpace(r) }) {
+		if words++; words == 1 {
+			first = last
+		}
+	}
+
+	first, last = strings.ToLower(first), strings.ToLower(last)
+	l := label{at: at, isMean: meanLabels[first] || meanLabels[last]}
+	l.isTotal = l.isMean || totalLabels[first] || totalLabels[last]
+	l.isExact = l.isTotal && (words == 1 || words == 2 && first == "grand")
 	return l
 }
 
@@ -66,7 +103,8 @@ type number struct {
 }
 
 func numberOf(cell, mark string) number {
-	if n, err := strconv.Atoi(cell); err == nil {
+	if cell != "" && len(cell) <= integerDigits && allDigits(cell) {
+		n, _ := strconv.Atoi(cell) // they are digits
 		return number{float64(n), 0, true}
 	}
 	v, ok := readNumber(cell, mark)

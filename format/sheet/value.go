@@ -33,6 +33,9 @@ func Readings() []Reading {
 	return []Reading{DecimalPoint, DecimalComma, DayFirst, MonthFirst, YearFirst, serialDate, timeOfDay, duration, hours, boolean, Text}
 }
 
+// isOrder reports whether the reading is an order of day, month and year.
+func (r Reading) isOrder() bool { return r == DayFirst || r == MonthFirst || r == YearFirst }
+
 // value is a parsed cell.
 type value struct {
 	text   string // the value in SQL notation
@@ -54,7 +57,7 @@ func (r Reading) readTyped(cell string, k kind) (value, bool) {
 		return value{text: cell, fine: err != nil}, true
 	case k == durationKind && r == timeOfDay:
 		return value{}, false
-	case k == timeKind && dateLayouts[r] != nil:
+	case k == timeKind && r.isOrder():
 		return YearFirst.read(cell)
 	}
 	return r.read(cell)
@@ -76,6 +79,9 @@ func (r Reading) read(cell string) (value, bool) {
 		return readNumber(strings.TrimSpace(cell), ",")
 	}
 
+	if r == YearFirst && len(cell) > len(time.DateOnly) && cell[len(time.DateOnly)] == 'T' {
+		return readISOTime(strings.TrimSpace(cell))
+	}
 	if v, ok := readDate(cell, dateLayouts[r]); ok {
 		return v, true
 	}
@@ -110,6 +116,10 @@ var formulaError = lazyregexp.New(`^#(DIV/0!|VALUE!|REF!|NAME\?|NUM!|NULL!|SPILL
 
 // isMissing reports whether a cell is one of missingTexts, or a formula's error. An existing column may store NaN.
 func (t target) isMissing(cell string) bool {
+	const longest = len("#DIV/0!") + len("  ")
+	if leadingDigits(cell) > 0 || len(cell) > longest && len(strings.TrimSpace(cell)) > longest {
+		return false
+	}
 	return slices.Contains(missingTexts, strings.TrimSpace(cell)) && (cell != "NaN" || t != numberTarget) ||
 		strings.HasPrefix(cell, "#") && formulaError.MatchString(cell)
 }
@@ -122,7 +132,14 @@ func isNumber(cell string) bool {
 
 func isDigit(r rune) bool { return '0' <= r && r <= '9' }
 
-func allDigits(s string) bool { return strings.TrimLeftFunc(s, isDigit) == "" }
+func allDigits(s string) bool { return leadingDigits(s) == len(s) }
+
+func leadingDigits(s string) (n int) {
+	for n < len(s) && s[n]-'0' <= 9 {
+		n++
+	}
+	return n
+}
 
 var (
 	grouped = lazyregexp.New(
@@ -137,7 +154,39 @@ var (
 // The number of digits that SQLite's integers and reals hold exactly.
 const integerDigits, realDigits = 18, 15
 
-func readNumber(cell, mark string) (v value, ok bool) {
+func readNumber(cell, mark string) (value, bool) {
+	if v, ok := readPlainNumber(cell, mark); ok {
+		return v, true
+	}
+	return readAnyNumber(cell, mark)
+}
+
+// readPlainNumber is a quick [readAnyNumber] for a few digits with at most a minus and a decimal mark.
+func readPlainNumber(cell, mark string) (v value, ok bool) {
+	digits := strings.TrimPrefix(cell, "-")
+	whole := leadingDigits(digits)
+	v.fine = whole < len(digits)
+	if whole == 0 || len(digits) > realDigits || v.fine && (digits[whole] != mark[0] || whole+1 == len(digits) || !allDigits(digits[whole+1:])) {
+		return v, false
+	}
+
+	v.text, v.code = cell, whole > 1 && digits[0] == '0' || cell == "-0"
+	if v.fine && mark != "." {
+		v.text = strings.Replace(cell, mark, ".", 1)
+	}
+	return v, true
+}
+
+// endsInGroup reports whether a text ends in exactly three digits that follow something else.
+func endsInGroup(s string) bool {
+	return len(s) > 4 && allDigits(s[len(s)-3:]) && !isDigit(rune(s[len(s)-4]))
+}
+
+func isCurrencyOrPercent(unit string) bool {
+	return unit == "€" || unit == "$" || units.MatchString(unit)
+}
+
+func readAnyNumber(cell, mark string) (v value, ok bool) {
 	start, end := strings.IndexFunc(cell, isDigit), strings.LastIndexFunc(cell, isDigit)+1
 	if start < 0 {
 		return readAccountingZero(cell)
@@ -151,14 +200,14 @@ func readNumber(cell, mark string) (v value, ok bool) {
 		}
 	}
 	whole, fraction, _ := strings.Cut(digits, mark)
-	if !allDigits(whole) && grouped.MatchString(whole) {
+	if endsInGroup(whole) && grouped.MatchString(whole) {
 		v.unsure = strings.Contains(whole, " ") || strings.Count(whole, ".") == 3
 		whole = strings.Join(strings.FieldsFunc(whole, func(r rune) bool {
 			return !isDigit(r)
 		}), "")
 	}
 	sign, unit := signAndUnit(cell[:start] + cell[end:])
-	if !allDigits(whole) || !allDigits(fraction) || unit != "" && !units.MatchString(unit) {
+	if !allDigits(whole) || !allDigits(fraction) || unit != "" && !isCurrencyOrPercent(unit) {
 		return v, false
 	}
 	v.text, v.unit, v.fine = whole+power, unit, fraction+power != ""
@@ -190,9 +239,10 @@ func readAccountingZero(cell string) (value, bool) {
 func signAndUnit(around string) (sign, unit string) {
 	const longest = 20
 	for _, r := range around[:min(len(around), longest)] {
-		if strings.ContainsRune("+-−–()", r) {
+		switch {
+		case r == '+', r == '-', r == '−', r == '–', r == '(', r == ')':
 			sign += string(r)
-		} else if !unicode.IsSpace(r) {
+		case !unicode.IsSpace(r):
 			unit += string(r)
 		}
 	}
@@ -243,12 +293,23 @@ func (r Reading) readRareDate(cell string) (v value, ok bool) {
 	return v, ok
 }
 
-var twoMonths = lazyregexp.New(`^\s*0?(\d|1[0-2])[-/. ]+0?(\d|1[0-2])[-/. ]`)
-
 // hasOpenOrder reports whether a date begins with two different numbers that could each be its month.
 func hasOpenOrder(cell string) bool {
-	numbers := twoMonths.FindStringSubmatch(cell)
-	return numbers != nil && numbers[1] != numbers[2]
+	first, rest, isMonth := cutMonth(strings.TrimSpace(cell))
+	second, _, isMonthToo := cutMonth(rest)
+	return isMonth && isMonthToo && first != second
+}
+
+// cutMonth returns the number up to 12 with which a text begins, and what follows its separators.
+func cutMonth(text string) (month int, rest string, ok bool) {
+	digits := leadingDigits(text)
+	if digits == 0 || digits > 2 {
+		return 0, "", false
+	}
+
+	month, _ = strconv.Atoi(text[:digits]) // they are digits
+	rest = strings.TrimLeft(text[digits:], "-/. ")
+	return month, rest, month <= 12 && len(rest) < len(text)-digits
 }
 
 // readISOTime reads a time of ISO 8601, which SQL takes as it is.
@@ -273,17 +334,24 @@ func readDate(cell string, layouts []string) (value, bool) {
 		date, clock = strings.TrimRight(date[:at], ", "), t.Format(" 15:04:05.999999999")
 	}
 	t, layout := parseTime(date, layouts)
-	v := value{text: t.Format(time.DateOnly) + clock, fine: clock != ""}
-	v.unsure = !strings.Contains(layout, "2006")
-	if strings.HasPrefix(cell, v.text[:len(time.DateOnly)]) {
-		v.text = cell // already in a form that SQL reads
+	if layout == "" {
+		return value{}, false
 	}
-	return v, layout != ""
+
+	v := value{text: cell, fine: clock != ""} // if it is in a form that SQL reads
+	v.unsure = !strings.Contains(layout, "2006")
+	if day := t.AppendFormat(make([]byte, 0, 32), time.DateOnly); len(cell) < len(day) || cell[:len(day)] != string(day) {
+		v.text = string(day) + clock
+	}
+	return v, true
 }
 
 // parseTime parses text with the first matching layout and returns that layout, or "".
 func parseTime(text string, layouts []string) (time.Time, string) {
 	for _, layout := range layouts {
+		if at := strings.IndexAny(layout, "-./"); at >= 0 && strings.IndexByte(text, layout[at]) < 0 {
+			continue // a failure of Parse is costly
+		}
 		if t, err := time.Parse(layout, text); err == nil {
 			return t, layout
 		}
