@@ -140,8 +140,12 @@ func (c *Console) receiveAndImport(w http.ResponseWriter, r *http.Request, sessi
 
 // importTable imports the file of one table, or tries that for a review.
 func (c *Console) importTable(ctx context.Context, session storage.SQLSession, p *filesPage, f File) (_ Copied, err error) {
-	if err := f.Existing.UnmarshalText([]byte(p.Form.Get("existing-rows"))); err != nil {
-		return Copied{}, &storage.Error{Op: "read the form", Kind: storage.KindInvalid, Err: fmt.Errorf("existing-rows: %w", err)}
+	field := "existing"
+	if p.Form.Has("review") { // there that field asks about all rows of the table
+		field = "existing-rows"
+	}
+	if err := f.Existing.UnmarshalText([]byte(p.Form.Get(field))); err != nil {
+		return Copied{}, &storage.Error{Op: "read the form", Kind: storage.KindInvalid, Err: fmt.Errorf("%s: %w", field, err)}
 	}
 
 	f.Layout, err = p.layout(ctx, session, f)
@@ -162,7 +166,7 @@ func (c *Console) importTable(ctx context.Context, session storage.SQLSession, p
 	case asks && p.Review != nil:
 		return Copied{}, cmp.Or(c.try(ctx, session, p, f), errReview)
 	case asks: // a program has sent the file
-		err = &storage.Error{Op: "import", Kind: storage.KindInvalid, Err: errors.New(e.Explain("existing-rows="))}
+		err = &storage.Error{Op: "import", Kind: storage.KindInvalid, Err: errors.New(e.Explain("the field existing="))}
 	}
 	return copied, err
 }
