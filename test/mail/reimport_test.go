@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"mime/multipart"
 	"net"
 	"net/url"
@@ -68,7 +69,9 @@ func TestImportsAreRightAndRepeatable(t *testing.T) {
 		n.Step(name, func(t *testing.T) { check(t, r) })
 	}
 
-	for name, kind := range fileKinds {
+	kinds := rowKinds(t)
+	maps.Copy(kinds, fileKinds)
+	for name, kind := range kinds {
 		for _, first := range kind.entrances {
 			for _, second := range kind.entrances {
 				run(name+"/"+first.name+" then "+second.name, func(t *testing.T, r importRow) {
@@ -276,13 +279,17 @@ func (r importRow) command(line, name, file string) string {
 
 // upload posts pairs of fields and values, and then a file.
 func (r importRow) upload(v harness.Visitor, page, file string, pairs ...string) string {
+	return r.uploadAs(v, page, "file", file, pairs...)
+}
+
+func (r importRow) uploadAs(v harness.Visitor, page, name, file string, pairs ...string) string {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
 	for pair := range slices.Chunk(pairs, 2) {
 		r.Must(form.WriteField(pair[0], pair[1]))
 	}
 
-	part, err := form.CreateFormFile("file", "file")
+	part, err := form.CreateFormFile("file", name)
 	r.Must(err)
 	fmt.Fprint(part, file)
 	r.Must(form.Close())
