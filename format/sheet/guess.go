@@ -253,12 +253,16 @@ func (g *guess) eliminate(cell string, kind kind, line int) {
 		return ok && r != Text
 	}
 
+	likeliest := g.left[0]
+	usual, isUsual := likeliest.readTyped(cell, kind)
+	isUsual = isUsual && likeliest.Reading != Text
+
 	switch {
-	case g.fixed == Chosen && !fits(g.left[0].Reading) && g.leavesToTable(cell):
+	case g.fixed == Chosen && !isUsual && g.leavesToTable(cell):
 		return
 	case kind != numberKind && g.target.wouldGuess(cell):
 		g.twofold = cmp.Or(g.twofold, cellAt(line, cell))
-	case g.target.typed() && !fits(g.left[0].Reading) && !slices.ContainsFunc(g.target.readings(), fits):
+	case g.target.typed() && !isUsual && !slices.ContainsFunc(g.target.readings(), fits):
 		g.stray = cmp.Or(g.stray, cellAt(line, cell))
 		return
 	}
@@ -270,7 +274,10 @@ func (g *guess) eliminate(cell string, kind kind, line int) {
 			return false
 		}
 
-		v, ok := h.readTyped(cell, kind)
+		v, ok := usual, isUsual
+		if h != likeliest {
+			v, ok = h.readTyped(cell, kind)
+		}
 		v = h.inCentury(v, g.century)
 		if !ok || !(h.admits(v, cell, line) && g.mayGuess(h, v, cell, kind)) && g.fixed == "" {
 			return true

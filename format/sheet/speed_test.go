@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 // BenchmarkRead measures both passes over 100,000 rows, as a program writes them and as a German spreadsheet does.
@@ -43,7 +44,8 @@ func BenchmarkRead(b *testing.B) {
 // FuzzShortcuts compares the quick tests with what they stand for.
 func FuzzShortcuts(f *testing.F) {
 	for _, cell := range []string{"0", "-0", "-0.0", "007", "12.50", "-12,5", "1,234", "1.", "-", "123456789012345", "1234567890.123456",
-		"1.2.2026", " 01/02/26", "1.1.2026", "13.1.2026", "1-13-26", "001.2.3", "1 2 ", "0.00.", "1.2"} {
+		"1.2.2026", " 01/02/26", "1.1.2026", "13.1.2026", "1-13-26", "001.2.3", "1 2 ", "0.00.", "1.2",
+		"2026-02-28", "2026-02-29", "2024-02-29", "2026-13-01", "2026-00-10", "2026-01-00", "0000-01-01"} {
 		f.Add(cell)
 	}
 
@@ -54,6 +56,10 @@ func FuzzShortcuts(f *testing.F) {
 			if full, ok := readAnyNumber(cell, mark); isPlain && (!ok || quick != full) {
 				t.Errorf("%q with %s: got %+v, want %+v", cell, mark, quick, full)
 			}
+		}
+
+		if _, err := time.Parse(time.DateOnly, cell); isISODate(cell) != (err == nil) {
+			t.Errorf("%q as a date: %v", cell, err)
 		}
 
 		m := twoMonths.FindStringSubmatch(strings.TrimSpace(cell))

@@ -79,6 +79,9 @@ func (r Reading) read(cell string) (value, bool) {
 		return readNumber(strings.TrimSpace(cell), ",")
 	}
 
+	if r == YearFirst && isISODate(cell) {
+		return value{text: cell}, true
+	}
 	if r == YearFirst && len(cell) > len(time.DateOnly) && cell[len(time.DateOnly)] == 'T' {
 		return readISOTime(strings.TrimSpace(cell))
 	}
@@ -310,6 +313,20 @@ func cutMonth(text string) (month int, rest string, ok bool) {
 	month, _ = strconv.Atoi(text[:digits]) // they are digits
 	rest = strings.TrimLeft(text[digits:], "-/. ")
 	return month, rest, month <= 12 && len(rest) < len(text)-digits
+}
+
+// isISODate is a quick [readDate] for YYYY-MM-DD.
+func isISODate(cell string) bool {
+	if len(cell) != len(time.DateOnly) || cell[4] != '-' || cell[7] != '-' || !allDigits(cell[:4]) || !allDigits(cell[5:7]) || !allDigits(cell[8:]) {
+		return false
+	}
+
+	month, day := cell[5:7], cell[8:]
+	if day > "28" {
+		_, err := time.Parse(time.DateOnly, cell)
+		return err == nil
+	}
+	return month >= "01" && month <= "12" && day >= "01"
 }
 
 // readISOTime reads a time of ISO 8601, which SQL takes as it is.
