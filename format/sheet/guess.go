@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"trivet/internal/base/lazyregexp"
@@ -302,11 +303,17 @@ func (g *guess) mayGuess(h *hypothesis, v value, cell string, kind kind) bool {
 	case g.target.typed():
 		return true
 	case g.options.isExact() && kind == textKind:
-		return v.text == cell && (h.isDate() || g.options.Sheet != "" && !v.code) // a workbook has long integers as text
+		return v.text == cell && (h.isDate() || g.options.Sheet != "" && (!v.code || isInt64(cell))) // a workbook has long integers as text
 	case kind != numberKind && (g.isPhone || strings.HasPrefix(cell, "+") && phoneNumber.MatchString(cell)):
 		return h.isDate()
 	}
 	return !v.code && (!v.extended || g.target == newColumn)
+}
+
+// isInt64 reports whether a cell is an integer of 64 bits as SQL writes it.
+func isInt64(cell string) bool {
+	n, err := strconv.ParseInt(cell, 10, 64)
+	return err == nil && strconv.FormatInt(n, 10) == cell
 }
 
 // doubt is like [hypothesis.doubt], but knows the types of the table and of the file's cells.
