@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"trivet/internal/base/lazyregexp"
@@ -303,17 +302,11 @@ func (g *guess) mayGuess(h *hypothesis, v value, cell string, kind kind) bool {
 	case g.target.typed():
 		return true
 	case g.options.isExact() && kind == textKind:
-		return v.text == cell && (h.isDate() || g.options.Sheet != "" && (!v.code || isInt64(cell))) // a workbook has long integers as text
+		return h.isDate() && v.text == cell
 	case kind != numberKind && (g.isPhone || strings.HasPrefix(cell, "+") && phoneNumber.MatchString(cell)):
 		return h.isDate()
 	}
 	return !v.code && (!v.extended || g.target == newColumn)
-}
-
-// isInt64 reports whether a cell is an integer of 64 bits as SQL writes it.
-func isInt64(cell string) bool {
-	n, err := strconv.ParseInt(cell, 10, 64)
-	return err == nil && strconv.FormatInt(n, 10) == cell
 }
 
 // doubt is like [hypothesis.doubt], but knows the types of the table and of the file's cells.
@@ -346,8 +339,6 @@ func (g *guess) column(inFile map[Reading]bool, separator string) Column {
 		reason, cell = g.fixed, Cell{}
 	case g.first.Line == 0:
 		h, reason = text, Empty
-	case g.target == newColumn && g.options.isExact() && g.kinds[textKind] == g.cells() && !h.isDate():
-		h = text
 	case g.target.typed() && h == text && g.twofold.Line != 0: // other cells contradict each other
 		reason, cell = Ambiguous, g.twofold
 	case twofold && inFile[h.Reading] != inFile[g.left[1].Reading] && !h.hasOpenYear():

@@ -214,7 +214,8 @@ func TestImportIsRightOrRefused(t *testing.T) {
 	}
 }
 
-// Trivet's workbook says which cells are text, so that none is read as a number, a date or a total.
+// Trivet's workbook says which cells are text, so that none is read as a number, a date or a total. A column with
+// long integers is exported as text.
 func TestExportedWorkbookKeepsItsText(t *testing.T) {
 	const query = "SELECT quote(a), quote(b), quote(n) FROM t"
 	db := newDatabase(t)
@@ -227,7 +228,7 @@ func TestExportedWorkbookKeepsItsText(t *testing.T) {
 	exported, err := os.ReadFile(file.Path)
 	must(t, err)
 
-	const want = "'1,5'|'12'|1 'N/A'|'7'|1234567890123456789 'Total'|'19'|1234567890123456790"
+	const want = "'1,5'|'12'|'1' 'N/A'|'7'|'1234567890123456789' 'Total'|'19'|'1234567890123456790'"
 	if got := importText(t, newDatabase(t), "xlsx", string(exported), sheet.Options{}, query); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
