@@ -43,7 +43,8 @@ func (e *Error) Error() string {
 	case e.Final:
 		return fmt.Sprintf("line %d is not UTF-8%s; save the file as UTF-8", line.Number, quoted)
 	}
-	return fmt.Sprintf("line %d is not UTF-8%s; name the file's charset, as in --charset windows-1252", line.Number, quoted)
+	return fmt.Sprintf("line %d is not UTF-8%s; name the file's charset, "+
+		"as in --charset windows-1252 (Western Europe), windows-1250 (Central Europe) or windows-1251 (Cyrillic)", line.Number, quoted)
 }
 
 // Conceal removes the file's text from an error of this package that is not wrapped yet, and returns the error.

@@ -27,7 +27,7 @@ func read(file, charset string) string {
 }
 
 func TestCharsets(t *testing.T) {
-	const advice = "; name the file's charset, as in --charset windows-1252"
+	const advice = "; name the file's charset, as in --charset windows-1252 (Western Europe), windows-1250 (Central Europe) or windows-1251 (Cyrillic)"
 	for _, c := range []struct{ file, charset, want string }{
 		{"", "", ""},
 		{"Łódź\r\n", "", "Łódź\r\n"},
