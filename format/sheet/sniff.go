@@ -135,7 +135,8 @@ var year = lazyregexp.New(`^(19|20)\d\d$`)
 func titleLength(records []record, yearsAreNames bool) int {
 	widths, usual, most := map[int]int{}, 0, 0
 	for _, r := range records {
-		if widths[len(r.fields)]++; len(r.fields) > 1 && widths[len(r.fields)] >= widths[usual] {
+		// Counting cells lets a short table outweigh a long title of pairs.
+		if widths[len(r.fields)] += len(r.fields); len(r.fields) > 1 && widths[len(r.fields)] >= widths[usual] {
 			usual = len(r.fields)
 		}
 		most = max(most, filled(r.fields))

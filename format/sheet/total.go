@@ -231,8 +231,9 @@ func (t *totals) judge(row []string, isLast bool) (v verdict, waits bool) {
 	}
 
 	l := labelOf(row)
+	isMargin := l.at >= 0 && row[l.at] == "All" // as pandas names it; only its sums make that word a label
 	switch {
-	case isLast && t.isUnmistakable(row, l, (*columnSums).equals):
+	case isLast && t.isUnmistakable(row, label{at: l.at, isExact: l.isExact || isMargin, isMean: l.isMean}, (*columnSums).equals):
 		return isTotal, false
 	case isLast && t.isUnmistakable(row, l, (*columnSums).equalsData):
 		return isGrandTotal, false
