@@ -8,6 +8,8 @@ import (
 
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/storage/importtrial"
+	"trivet/pgsql"
+	pgschema "trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
@@ -28,6 +30,7 @@ const (
 // comparison finds the rows of a file in its table.
 type comparison struct {
 	*Import
+	holder  string         // the table that stores the rows; see [Import.holderOf]
 	columns []storedColumn // of in.target
 	key     []int          // positions in columns; empty if the file lacks a column of each key
 	found   []presence     // by position in the file
@@ -41,6 +44,12 @@ func (in *Import) compare() error {
 	if !in.append || in.file.Replace || tableDecides || how == importtrial.Add && in.trial == nil {
 		return nil
 	}
+
+	undo, err := in.widenForNow()
+	if err != nil {
+		return err
+	}
+	defer undo()
 
 	c := &comparison{Import: in}
 	if err := c.run(); err != nil {
@@ -79,7 +88,11 @@ func (c *comparison) run() (err error) {
 		return err
 	}
 
-	rows, err := c.askNumber("SELECT count(*) FROM (SELECT 1 FROM " + syntax.QuoteName(c.target.name) + " LIMIT 1)")
+	if c.holder, err = c.holderOf(c.target.name); err != nil {
+		return err
+	}
+
+	rows, err := c.askNumber("SELECT count(*) FROM (SELECT 1 FROM " + syntax.QuoteName(c.holder) + " LIMIT 1)")
 	if err != nil || rows == 0 {
 		return err
 	}
@@ -96,10 +109,28 @@ func (c *comparison) run() (err error) {
 	return c.peer.send(c.ctx, c.switchTo(translated))
 }
 
+// holderOf returns the table that stores the rows of one, which for a partition is the topmost.
+func (in *Import) holderOf(table string) (string, error) {
+	if !in.translates() {
+		return table, nil
+	}
+
+	noRows := func(string, ...any) ([][]any, error) { return nil, nil } // the definition tells enough
+	parent, schema := "", pgschema.Schema{Dialect: pgsql.PostgreSQL, Read: noRows}
+	err := in.peer.ask(in.ctx, "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = "+quoteText(table)+" COLLATE NOCASE",
+		func(row []string) {
+			parent = schema.Describe(pgschema.Object{Kind: "table", Name: table, SQL: row[0]}).PartitionOf
+		})
+	if err != nil || parent == "" {
+		return table, err
+	}
+	return in.holderOf(parent)
+}
+
 // findKey returns the columns of the primary key, or else of a unique index, if the file has them all.
 func (c *comparison) findKey() ([]int, error) {
 	var names []string
-	keys, table := map[string][]int{}, quoteText(c.target.name)
+	keys, table := map[string][]int{}, quoteText(c.holder)
 	err := c.peer.ask(c.ctx, "SELECT '', name FROM pragma_table_info("+table+") WHERE pk UNION ALL SELECT i.name, coalesce(c.name, '') "+
 		"FROM pragma_index_list("+table+`) i, pragma_index_info(i.name) c WHERE i."unique" AND NOT i.partial`, func(row []string) {
 		names = append(names, row[0])

@@ -87,7 +87,7 @@ func (l *keyLookup) flush() error {
 	}
 
 	from := fmt.Sprintf("(SELECT %s FROM (VALUES %s)) CROSS JOIN %s ON %s", strings.Join(names, ", "), strings.Join(rows, ", "),
-		syntax.QuoteName(l.target.name), strings.Join(conditions, " AND "))
+		syntax.QuoteName(l.holder), strings.Join(conditions, " AND "))
 	err := l.readRows("trivet_row", l.others, storage.SQLStatement{SQL: from, Args: l.keys}, func(first []byte, hash uint64) {
 		n, _ := strconv.Atoi(string(first)) // the query has it
 		if l.found[l.positions[n]] = otherKey; hash == l.hashes[n] {
@@ -169,7 +169,7 @@ func (l *valueLookup) flush() error {
 
 // candidates returns the table, with a condition on each column whose values fit into the query.
 func (l *valueLookup) candidates() storage.SQLStatement {
-	from := storage.SQLStatement{SQL: syntax.QuoteName(l.target.name) + " WHERE 1"}
+	from := storage.SQLStatement{SQL: syntax.QuoteName(l.holder) + " WHERE 1"}
 	fewestFirst := func(a, b int) int { return cmp.Or(len(l.distinct[a])-len(l.distinct[b]), a-b) }
 
 	const mostConditions = 100

@@ -15,6 +15,7 @@ type storedColumn struct {
 	name     string
 	converts types.Type // unknown if the value is stored as SQLite's affinity has it
 	isText   bool       // 1.0 and 1 are different values
+	isReal   bool       // integers are rounded to 53 bits
 }
 
 // storedColumns describes the columns to fill, or returns nil if the table or one of them does not exist.
@@ -37,6 +38,8 @@ func (in *Import) storedColumns() ([]storedColumn, error) {
 		if in.translates() {
 			c.converts = types.NamedExactly(row[1])
 			c.isText = c.isText && !c.converts.IsNumber()
+		} else {
+			c.isReal = strings.Contains(upper, "REAL") || strings.Contains(upper, "FLOA") || strings.Contains(upper, "DOUB")
 		}
 		c.converts = c.converts.In(zone)
 		columns[i] = c
@@ -50,6 +53,11 @@ func (in *Import) storedColumns() ([]storedColumn, error) {
 
 // stored returns a value of the file as the column would store it, or unchanged if it would be refused.
 func (c storedColumn) stored(v storage.SQLValue) storage.SQLValue {
+	if c.isReal {
+		if n, err := strconv.ParseInt(types.String(v), 10, 64); err == nil {
+			return float64(n)
+		}
+	}
 	if _, isBytes := v.([]byte); isBytes || v == nil || !c.converts.Known() {
 		return v
 	}

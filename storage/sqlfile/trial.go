@@ -79,16 +79,15 @@ func (in *Import) try() error {
 	if err := in.expectRefusals(true); err != nil {
 		return err
 	}
+	if err := in.peer.makeTrials(in.ctx); err != nil {
+		return err
+	}
 	if err := in.compare(); err != nil {
 		return err
 	}
 
 	in.file.Layout = in.file.Layout.Head(importtrial.MaxRows)
 	in.refusals.keysByRow = in.refusals.keysByRow && (t.skips || !in.file.Replace)
-
-	if err := in.peer.makeTrials(in.ctx); err != nil {
-		return err
-	}
 
 	err := in.beginAndCopy()
 	t.Tried = int(in.refusals.sent + in.already)

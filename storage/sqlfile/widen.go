@@ -53,6 +53,22 @@ func (in *Import) widen() (list []storage.SQLStatement, err error) {
 	return list, nil
 }
 
+// widenForNow widens the table, if the layout asks for that, in a transaction that undo rolls back.
+func (in *Import) widenForNow() (undo func(), _ error) {
+	widen, err := in.widen()
+	if err != nil || widen == nil {
+		return func() {}, err
+	}
+
+	if err = in.peer.send(in.ctx, append(in.begin(), widen...)); err == nil {
+		err = in.findTarget()
+	}
+	if err != nil {
+		in.rollback()
+	}
+	return in.rollback, err
+}
+
 // widenings returns the columns that have yet to be widened. It fails if one would lose values.
 func (in *Import) widenings() (all []widening, _ error) {
 	if in.file.Layout == nil {

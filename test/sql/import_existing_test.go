@@ -78,6 +78,36 @@ func TestRowsThatTheTableHas(t *testing.T) {
 	}
 }
 
+// A widened column has other values than the narrow one would make of them.
+func TestRowsAreComparedAfterWidening(t *testing.T) {
+	t.Parallel()
+	u := newPreviewer(t)
+	file := u.write("wide.csv", "id,day,zip\n1,2026-01-01 10:00,1040\n2,2026-01-01,01040\n3,2026-01-01,1040\n")
+	flags := []string{"--widen", "day=timestamp", "--widen", "zip=text", "--existing", "replace"}
+
+	for _, db := range []string{"postgresql", "sqlite"} {
+		u.csv(db, "CREATE TABLE wide (id int PRIMARY KEY, day date, zip int); "+
+			"INSERT INTO wide VALUES (1, '2026-01-01', 1040), (2, '2026-01-01', 1040), (3, '2026-01-01', 1040)")
+		u.Has(u.command(db, file, "wide", append(flags, "--dry-run")...), "all rows were tried")
+		u.Has(u.command(db, file, "wide", flags...), "2 imported, 1 already here")
+		u.Has(u.csv(db, "SELECT day, zip FROM wide"), "10:00", "01040")
+	}
+}
+
+func TestRepeatedRowsOfPartitionsAndReals(t *testing.T) {
+	t.Parallel()
+	u := newPreviewer(t)
+	file := u.write("long.csv", "id,amount\n1,100000000000000001\n2,1.5\n")
+	u.csv("postgresql", "CREATE TABLE whole (id int, amount numeric) PARTITION BY RANGE (id); "+
+		"CREATE TABLE low PARTITION OF whole FOR VALUES FROM (0) TO (10) PARTITION BY RANGE (id); CREATE TABLE t PARTITION OF low DEFAULT")
+	u.csv("sqlite", "CREATE TABLE t (id int, amount REAL)")
+
+	for _, db := range []string{"postgresql", "sqlite"} {
+		u.Has(u.command(db, file, "t"), "2 imported")
+		u.Has(u.command(db, file, "t", "--existing", "skip"), "0 imported, 2 already here")
+	}
+}
+
 func TestConsoleAsksAboutRowsThatTheTableHas(t *testing.T) {
 	t.Parallel()
 	u := newPreviewer(t)
