@@ -127,22 +127,30 @@ func (in *Import) holderOf(table string) (string, error) {
 	return in.holderOf(parent)
 }
 
-// findKey returns the columns of the primary key, or else of a unique index, if the file has them all.
-func (c *comparison) findKey() ([]int, error) {
+// keysQuery lists the columns of a table's keys with their collations, the primary key first.
+const keysQuery = `SELECT '', name, '' FROM pragma_table_info(%[1]s)
+		WHERE pk AND NOT EXISTS (SELECT 1 FROM pragma_index_list(%[1]s) WHERE origin = 'pk')
+	UNION ALL SELECT * FROM (SELECT i.name, coalesce(c.name, ''), c.coll FROM pragma_index_list(%[1]s) i, pragma_index_xinfo(i.name) c
+		WHERE i."unique" AND NOT i.partial AND c.key ORDER BY i.origin <> 'pk', i.seq DESC, c.seqno)`
+
+// findKey returns the columns of the primary key, or else of a unique index, if the file has them all. It sets their
+// collations.
+func (c *comparison) findKey() (key []int, _ error) {
 	var names []string
-	keys, table := map[string][]int{}, quoteText(c.holder)
-	err := c.peer.ask(c.ctx, "SELECT '', name FROM pragma_table_info("+table+") WHERE pk UNION ALL SELECT i.name, coalesce(c.name, '') "+
-		"FROM pragma_index_list("+table+`) i, pragma_index_info(i.name) c WHERE i."unique" AND NOT i.partial`, func(row []string) {
+	keys, collations := map[string][]int{}, map[string][]string{}
+	err := c.peer.ask(c.ctx, fmt.Sprintf(keysQuery, quoteText(c.holder)), func(row []string) {
 		names = append(names, row[0])
 		keys[row[0]] = append(keys[row[0]], indexOfName(c.target.columns, row[1]))
+		collations[row[0]] = append(collations[row[0]], row[2])
 	})
 
-	for _, name := range names {
-		if !slices.Contains(keys[name], -1) {
-			return keys[name], err
+	if at := slices.IndexFunc(names, func(name string) bool { return !slices.Contains(keys[name], -1) }); at >= 0 {
+		key = keys[names[at]]
+		for n, i := range key {
+			c.columns[i].collation = cmp.Or(collations[names[at]][n], "BINARY")
 		}
 	}
-	return nil, err
+	return key, err
 }
 
 // findRows fills found. Rows with a key are looked up by it. The others are compared in the remaining columns.
@@ -214,6 +222,9 @@ func (c *comparison) refuseRepeatedKeys() error {
 		for _, i := range c.key {
 			if row[i] = c.columns[i].stored(values[i]); row[i] == nil {
 				return nil
+			}
+			if text, isText := row[i].(string); isText && c.columns[i].ignoresCase() {
+				row[i] = strings.ToLower(text)
 			}
 		}
 

@@ -83,7 +83,8 @@ func (l *keyLookup) flush() error {
 	names := []string{"column1 AS trivet_row"}
 	for n, i := range l.key {
 		names = append(names, fmt.Sprintf("column%d AS trivet_key%d", n+2, n))
-		conditions = append(conditions, fmt.Sprintf("%s = trivet_key%d", syntax.QuoteName(l.columns[i].name), n))
+		conditions = append(conditions, fmt.Sprintf("%s = trivet_key%d COLLATE %s", syntax.QuoteName(l.columns[i].name), n,
+			syntax.QuoteName(l.columns[i].collation)))
 	}
 
 	from := fmt.Sprintf("(SELECT %s FROM (VALUES %s)) CROSS JOIN %s ON %s", strings.Join(names, ", "), strings.Join(rows, ", "),

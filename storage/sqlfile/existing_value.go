@@ -16,6 +16,12 @@ type storedColumn struct {
 	converts types.Type // unknown if the value is stored as SQLite's affinity has it
 	isText   bool       // 1.0 and 1 are different values
 	isReal   bool       // integers are rounded to 53 bits
+
+	collation string // in the key, if it is part of that
+}
+
+func (c storedColumn) ignoresCase() bool {
+	return strings.EqualFold(c.collation, "NOCASE") || c.converts.Is(types.CIText)
 }
 
 // storedColumns describes the columns to fill, or returns nil if the table or one of them does not exist.
