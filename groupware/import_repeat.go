@@ -76,6 +76,11 @@ func (in *importer) placeDigest(uid string) imported.Digest {
 	return imported.Sum(fmt.Append(nil, "place\x00", in.into.ID, "\x00", uid))
 }
 
+// offerDigest stands in the record for the import of a version into this collection.
+func (in *importer) offerDigest(r revision) imported.Digest {
+	return imported.Sum(fmt.Append(nil, "offer\x00", in.into.ID, "\x00", r.content))
+}
+
 // recorded reports for each digest whether the user's record has it.
 func (in *importer) recorded(digests ...imported.Digest) (has []bool, _ error) {
 	var questions []imported.Question
@@ -100,7 +105,7 @@ func (in *importer) record(objects []Object) error {
 	var items []imported.Item
 	for _, o := range objects {
 		r := in.revisionOf(o)
-		for _, d := range []imported.Digest{r.content, stampDigest(o.UID, r), in.placeDigest(o.UID)} {
+		for _, d := range []imported.Digest{r.content, in.offerDigest(r), stampDigest(o.UID, r), in.placeDigest(o.UID)} {
 			items = append(items, imported.Item{Digest: d, Copies: 1})
 		}
 	}
@@ -149,7 +154,7 @@ func (in *importer) whyKeep(old, offered Object) (string, error) {
 	}
 
 	here, file := in.revisionOf(old), in.revisionOf(offered)
-	has, err := in.recorded(here.content, file.content, stampDigest(old.UID, here), stampDigest(old.UID, file))
+	has, err := in.recorded(here.content, in.offerDigest(file), stampDigest(old.UID, here), stampDigest(old.UID, file))
 	if err != nil {
 		return "", err
 	}

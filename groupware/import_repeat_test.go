@@ -109,6 +109,17 @@ func TestRepeatedImportFollowsAMovedEvent(t *testing.T) {
 	}
 }
 
+func TestImportElsewhereHidesNoNewerEvent(t *testing.T) {
+	const first, second = "UID:both SUMMARY:Party DTSTART:20300108", "UID:both SUMMARY:Party DTSTART:20300109 SEQUENCE:1"
+	f := newFixture(t)
+	other, err := f.ann.Create(f.ctx, collection.Events, "", nil)
+	f.Must(err)
+
+	f.imports(f.calendar, ics("", first), "1 0 0 0 0")
+	f.imports(other.ID, ics("", second), "1 0 0 0 0")
+	f.imports(f.calendar, ics("", second), "0 1 0 0 0")
+}
+
 func TestImportStopsBeforeItLosesSomething(t *testing.T) {
 	const good = "UID:good DTSTART:20300107"
 	f := newFixture(t)
