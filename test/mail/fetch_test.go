@@ -217,6 +217,7 @@ func TestBrowserFetchWithPinnedCertificate(t *testing.T) {
 	b.Open(harness.MovingPage)
 	connect("Start import", "moving-certificate")
 	b.Text("Found 1: 1 imported")
+	p.receive("second") // fetching leaves out the first
 	b.Follow("Mail from other accounts")
 	b.Text("Add an account")
 	connect("Connect", "fetching-certificate")
