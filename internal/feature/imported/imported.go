@@ -10,7 +10,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"fmt"
 
 	"zombiezen.com/go/sqlite"
 
@@ -20,10 +19,12 @@ import (
 // recordLevel brings the record of imported mail, events and cards.
 const recordLevel = 21
 
-// Limits of the record.
+// Limits of the record. It does not count towards the quota, but any IMAP client of the account can extend it.
 const (
-	MaxBatch = 500        // items of one call
-	maxItems = 10_000_000 // of an account
+	MaxBatch     = 500        // items of one call
+	maxItems     = 10_000_000 // of an account
+	quotaPerItem = 256        // bytes of its quota allow an account one item
+	freeItems    = 100_000    // are allowed with any quota
 )
 
 // Digest identifies an item.
@@ -109,11 +110,12 @@ func applyRecord(t *engine.Tx, b record) (any, error) {
 
 	if err := t.ExecOr(engine.Fail(op, engine.KindNotFound, "the account has been removed"),
 		`INSERT INTO imported_count SELECT id, ?2 FROM account WHERE id = ?1
-		ON CONFLICT DO UPDATE SET items = items + ?2`, b.Account, added); err != nil {
+		ON CONFLICT DO UPDATE SET items = items + ?2`, b.Account, added); err != nil || added == 0 {
 		return nil, err
 	}
-	return nil, t.RefuseIf(engine.Fail(op, engine.KindTooLarge, fmt.Sprintf("an account's record has at most %d items", maxItems)),
-		"SELECT 1 FROM imported_count WHERE account_id = ? AND items > ?", b.Account, maxItems)
+	return nil, t.RefuseIf(engine.Fail(op, engine.KindTooLarge, "the account's record of imports is full"),
+		`SELECT 1 FROM imported_count JOIN account a ON a.id = account_id WHERE account_id = ?1
+		AND (items > ?2 OR a.quota_bytes > 0 AND items > max(?3, a.quota_bytes / ?4))`, b.Account, maxItems, freeItems, quotaPerItem)
 }
 
 // Ask returns an answer for each question.
