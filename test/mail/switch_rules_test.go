@@ -81,7 +81,9 @@ func TestSwitchNamesRulesAndKeepsAddressesClosed(t *testing.T) {
 
 	p.run("trivet spam sender remove hr@test.example '*'")
 	p.fails("trivet switch check old/recipients", "such as hr@test.example", "trivet spam sender reject")
-	p.run("trivet alias import old/virtual; trivet group remove all@test.example; trivet alias add all@test.example ann@test.example bob@test.example")
+	p.fails("trivet alias import old/virtual", "undone here", "trivet spam sender reject")
+	p.run("trivet spam sender reject hr@test.example '*'; trivet alias import old/virtual")
+	p.run("trivet group remove all@test.example; trivet alias add all@test.example ann@test.example bob@test.example")
 	p.fails("trivet switch check old/recipients", "such as all@test.example", "(senders: local)", "trivet group add --senders")
 	p.fails("trivet alias import old/virtual", "an open alias here")
 }
