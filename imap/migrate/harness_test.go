@@ -49,7 +49,10 @@ type trivet struct {
 }
 
 func newTrivet(t *testing.T, limits imap.Limits) *trivet {
-	store := storagetest.Open(t, storage.Config{})
+	return serveStore(t, storagetest.Open(t, storage.Config{}), limits)
+}
+
+func serveStore(t *testing.T, store *storage.Store, limits imap.Limits) *trivet {
 	_, err := store.CreateDomain(t.Context(), "example.org")
 	must(t, err)
 	server := imap.NewServer(imap.Config{Store: store, Limits: limits, Imported: store.Imported,

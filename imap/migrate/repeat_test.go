@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"trivet/imap"
+	"trivet/storage/storagetest"
 )
 
 // forgetJournal makes the next import run as on another node, or on the page.
@@ -126,4 +127,43 @@ func TestLongerFileAddsOnlyItsNewMessages(t *testing.T) {
 	a.forgetJournal()
 	a.run(openMbox(writeFiles(t, map[string]string{"Inbox": mboxOf("one") + mboxOf("two") + mboxOf("three")})), Options{}, 2, 1, 0)
 	a.has("INBOX: one, three, two")
+}
+
+func TestMailThatWasNotStoredIsNotRecorded(t *testing.T) {
+	t.Parallel()
+	a, dir := newAccount(t), writeFiles(t, map[string]string{"Work": mboxOf("one") + mboxOf("two")})
+	a.run(openMbox(dir), Options{DryRun: true}, 2, 0, 0)
+	a.run(openMbox(dir), Options{Largest: 1}, 0, 0, 2)
+
+	must(t, a.store.SetQuota(t.Context(), a.address, 1, 0))
+	if r, err := a.try(openMbox(dir), Options{}); err == nil || r.Messages != 0 {
+		t.Errorf("beyond the quota: %+v, %v", r, err)
+	}
+
+	must(t, a.store.SetQuota(t.Context(), a.address, 0, 0))
+	a.run(openMbox(dir), Options{}, 2, 0, 0)
+	a.has("Work: one, two")
+}
+
+func TestResultNamesMailThatAnotherFileHasBrought(t *testing.T) {
+	t.Parallel()
+	a := newAccount(t)
+	a.run(openMbox(writeFiles(t, map[string]string{"Sent": mboxOf("both")})), Options{}, 1, 0, 0)
+
+	a.forgetJournal()
+	r := a.run(openMbox(writeFiles(t, map[string]string{"Inbox": mboxOf("both") + mboxOf("own")})), Options{}, 1, 1, 0)
+	says(t, r.Notes, "1 messages count as already here: they are in another folder")
+	a.has("INBOX: own", "Sent: both")
+}
+
+func TestImportWorksBeforeTheClusterHasARecord(t *testing.T) {
+	t.Parallel()
+	f := storagetest.NewFixture(t)
+	f.SetLevel(20)
+	a, dir := serveStore(t, f.Store, imap.Limits{}).newAccount(t), writeFiles(t, map[string]string{"Inbox": mboxOf("one") + mboxOf("two")})
+	says(t, a.run(openMbox(dir), Options{}, 2, 0, 0).Notes, "only the journal records this import")
+
+	a.do("SELECT INBOX", `STORE 2 +FLAGS (\Deleted)`, "EXPUNGE", "MOVE 1 Archive")
+	a.run(openMbox(dir), Options{}, 0, 2, 0)
+	a.has("Archive: one")
 }
