@@ -27,10 +27,7 @@ type copying struct {
 }
 
 func (c *copying) run(ctx context.Context) error {
-	c.keys, c.found = map[string]bool{}, len(c.box.Messages)
-	for _, m := range c.box.Messages {
-		c.keys[m.Key] = true
-	}
+	c.keys, c.found = c.box.keys(), len(c.box.Messages)
 	if err := c.upgradeKeys(); err != nil {
 		return err
 	}

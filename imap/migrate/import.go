@@ -87,6 +87,7 @@ func (im *importing) run(ctx context.Context) (err error) {
 		im.notes.add(gmailFilters)
 	}
 	im.plan(boxes)
+	im.uncountMoved(ctx, boxes[min(1, len(boxes)):])
 	for i := range boxes {
 		box := &boxes[i]
 		// Load excluded mailboxes too, or their messages would be imported from an all-mail view.

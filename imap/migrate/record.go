@@ -145,16 +145,51 @@ func (im *importing) uncount(e journalEntry) {
 	}
 }
 
-// reviewJournal forgets the messages that are not in the target and must be looked at again: all with
-// [Options].Again, and otherwise those that a restore has taken out of the record.
-func (c *copying) reviewJournal() error {
-	for _, f := range c.journal.folders {
+// uncountGone takes back, once, what countKnown counted for the messages that a mailbox no longer has under these keys.
+func (im *importing) uncountGone(box *Mailbox, keys map[string]bool) {
+	for _, f := range im.journal.folders {
+		if f.name != box.Name {
+			continue
+		}
+
 		for key, e := range f.entries {
-			if f.name == c.box.Name && (f != c.folder || !c.keys[key]) {
-				c.uncount(e)
+			if f.validity != box.Validity || !keys[key] {
+				im.uncount(e)
+				e.Digest = nil
+				f.entries[key] = e
 			}
 		}
 	}
+}
+
+// uncountMoved looks through some mailboxes ahead of their turn, so that a message which has left one of them is not
+// taken for a second copy elsewhere.
+func (im *importing) uncountMoved(ctx context.Context, boxes []Mailbox) {
+	if len(im.copies) == 0 || im.options.Delete || im.options.Restore {
+		return
+	}
+
+	for _, box := range boxes {
+		// A view of all mail shows only what no earlier Load has had.
+		if box.target != "" && !box.All && box.err == nil && im.source.Load(ctx, &box) == nil { // its turn reports an error
+			im.uncountGone(&box, box.keys())
+		}
+	}
+}
+
+// keys returns those of the mailbox's messages.
+func (box *Mailbox) keys() map[string]bool {
+	keys := map[string]bool{}
+	for _, m := range box.Messages {
+		keys[m.Key] = true
+	}
+	return keys
+}
+
+// reviewJournal forgets the messages that are not in the target and must be looked at again: all with
+// [Options].Again, and otherwise those that a restore has taken out of the record.
+func (c *copying) reviewJournal() error {
+	c.uncountGone(c.box, c.keys)
 
 	var absent []journalEntry
 	var questions []imported.Question

@@ -167,3 +167,15 @@ func TestImportWorksBeforeTheClusterHasARecord(t *testing.T) {
 	a.run(openMbox(dir), Options{}, 0, 2, 0)
 	a.has("Archive: one")
 }
+
+// The folder to which a message has moved is read before the one that it has left.
+func TestMessageMovedAtTheSourceIsNotAddedAgain(t *testing.T) {
+	t.Parallel()
+	a, dir := newAccount(t), writeFiles(t, map[string]string{"A": mboxOf("old"), "B": mboxOf("stays") + mboxOf("moves")})
+	a.run(openMbox(dir), Options{}, 3, 0, 0)
+
+	must(t, os.WriteFile(filepath.Join(dir, "A"), []byte(mboxOf("old")+mboxOf("moves")), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "B"), []byte(mboxOf("stays")), 0o600))
+	a.run(openMbox(dir), Options{}, 0, 3, 0)
+	a.has("A: old", "B: moves, stays")
+}
