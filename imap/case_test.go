@@ -30,6 +30,8 @@ logout
 enable condstore qresync utf8=accept
 namespace
 getjmapaccess
+xsetimported (0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a 1)
+xgetimported (0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a 0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b)
 create "a/b" (use (\archive))
 create "a" (use (\sent \drafts \junk \trash))
 create "c"

@@ -68,7 +68,7 @@ func newFixtureOf(t testing.TB, cfg storage.Config, change func(*Config)) *fixtu
 
 func (f *fixture) serve(change func(*Config)) {
 	f.t.Helper()
-	cfg := Config{Store: f.store, Auth: auth.NewAuthenticator(f.store, auth.Config{}),
+	cfg := Config{Store: f.store, Imported: f.store.Imported, Auth: auth.NewAuthenticator(f.store, auth.Config{}),
 		Limits: Limits{AuthDelay: time.Millisecond, IdlePause: time.Millisecond}, Version: "test"}
 	if change != nil {
 		change(&cfg)
