@@ -151,14 +151,13 @@ func (p *pass) take(ctx context.Context, key state.Key) error {
 // deliverUnlessKnown passes over a message that the account has, or has imported before. Unless the account still has
 // those very bytes, the mark gets no digest, so the source keeps what may be the last copy.
 func (p *pass) deliverUnlessKnown(ctx context.Context, mark state.Seen, m migrate.Message, text []byte) error {
-	id := migrate.Identify(text)
-	answers, err := p.cfg.Store.Imported.Ask(ctx, p.source.Account, []imported.Question{id})
+	id, number := migrate.Identify(text), p.copies[mark.Digest]+1
+	had, err := p.ask(ctx, id, number)
 	if err != nil {
 		return err
 	}
 
-	number := p.copies[mark.Digest] + 1
-	switch had := answers[0]; {
+	switch {
 	case number <= had.Present:
 		err = p.record(ctx, mark, state.Progress{})
 	case number <= had.Recorded:
@@ -172,6 +171,17 @@ func (p *pass) deliverUnlessKnown(ctx context.Context, mark state.Seen, m migrat
 		p.taken = append(p.taken, imported.Item{Digest: id.Digest, Copies: number})
 	}
 	return err
+}
+
+// ask returns how many copies of a message the account has had. Counting those that are present reads all its
+// mailboxes, so that is left out if the record settles the matter.
+func (p *pass) ask(ctx context.Context, id imported.Question, number int) (imported.Answer, error) {
+	record := p.cfg.Store.Imported
+	answers, err := record.Ask(ctx, p.source.Account, []imported.Question{{Digest: id.Digest}})
+	if err == nil && (answers[0].Recorded < number || p.source.Delete) {
+		answers, err = record.Ask(ctx, p.source.Account, []imported.Question{id})
+	}
+	return answers[0], err
 }
 
 // recordTaken tells later imports of the messages of this pass. A full record does not stop fetching, which has its marks.
