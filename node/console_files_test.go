@@ -208,7 +208,7 @@ func TestConsoleTransfer(t *testing.T) {
 		t.Errorf("by CSV: %q, want %v", got, table)
 	}
 
-	ann.imports("1 table, 3 rows", "one", "more.CSV", table, "table", "thing", "existing-rows", "add")
+	ann.imports("1 table, 3 rows", "one", "more.CSV", table, "table", "thing", "existing", "add")
 	if got := ann.Shown("one",
 		"SELECT count(*), sum(id), sum(price), max(typeof(code)), "+
 			"sum(name IS NULL) FROM thing"); got != "6 12 7 text 2\n" {

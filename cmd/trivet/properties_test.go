@@ -95,7 +95,7 @@ var creatables = map[string]creatable{
 		map[string]string{"* file": isUsers, "sql *": "it belongs to the saved query, which the console shows and changes",
 			"dialect *": "it belongs to the saved query too"}},
 	"backup-mx": {storage.Secondary{}, "admin/templates/relay.html", "", nil, map[string]string{"* set": addsAgain, "* file": outOfScope}},
-	"sieve":     {scripts.Script{}, "sieve/templates/*", "", map[string]string{"activate": "active"}, map[string]string{"* file": isUsers}},
+	"sieve":     {scripts.Script{}, "sieve/templates/*", "", map[string]string{"activate": "active"}, map[string]string{"* file": isUsers, "charset *": isOption}},
 	"site": {storage.Site{}, "sites/templates/settings.html", "", map[string]string{"host": "hosts", "allow": "rules", "proxy": "rules"},
 		map[string]string{"* file": "a site has its own file, site.toml"}},
 	"site token": {storage.Site{}, "sites/templates/settings.html", "", map[string]string{"valid": "expires hours"},
