@@ -25,6 +25,7 @@ addEventListener("change", ({ target }) => {
 
   clearTimeout(timer);
   const outcome = document.querySelector(".review .outcome");
-  if (target.type === "file") for (const section of document.querySelectorAll(".review, .charsets")) section.remove();
+  const questions = document.querySelectorAll(".review, .charsets");
+  if (target.type === "file") for (const section of questions) section.remove();
   else if (outcome) previewAgain(target.form, outcome);
 });
