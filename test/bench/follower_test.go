@@ -60,7 +60,7 @@ var tasks = []task{
 	{"9 pipelined APPENDs", 1, 1, pipelined("APPEND Trash {14+}\r\nSubject: %d\r\n\r\n")},
 	{"a delivery", 1, 1, user.delivery},
 	{"mbsync's first upload of 100 messages", 50, 50, user.upload}, // about 5, unless mbsync stalls
-	{"an import of 100 messages", 3, 3, user.importing},
+	{"an import of 100 messages", 5, 5, user.importing},            // two of them record the folder and its messages
 	{"a login in the webmail", 1, 1, user.login},
 	{"a reply in the webmail", 2, 2, user.reply},
 }
