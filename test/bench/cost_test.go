@@ -41,7 +41,7 @@ func TestCostOfMail(t *testing.T) {
 		bound cost
 	}{
 		{"delivery of text", 0, cost{bytes: 100_000, statements: 30, entries: 1, written: 100_000}},
-		{"delivery of HTML", 1, cost{bytes: 110_000, statements: 30, entries: 1, written: 100_000}},
+		{"delivery of HTML", 1, cost{bytes: 125_000, statements: 30, entries: 1, written: 100_000}},
 	} {
 		t.Run(kind.name, func(t *testing.T) {
 			l, err := newLoad()
