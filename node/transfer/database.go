@@ -285,8 +285,10 @@ func (t SQLTarget) sizeProblem(ctx context.Context, file sqlfile.File) string {
 // explainImport adds the next step to an import error. An unfinished import resumes when it is run
 // again.
 func explainImport(err error, unfinished bool) error {
-	if _, is := errors.AsType[*importtrial.ExistingError](err); is {
+	if _, is := errors.AsType[*importtrial.ExistingError](err); is && !unfinished {
 		return fmt.Errorf("%w; nothing was imported", err)
+	} else if is {
+		return fmt.Errorf("%w; the parts of the interrupted import stay", err)
 	}
 
 	var pg *pgconn.PgError

@@ -216,7 +216,7 @@ var fileKinds = map[string]fileKind{
 	},
 }
 
-// lossRefused is what commands and pages say of a file that would lose something.
+// lossRefused occurs in each refusal of a file that would lose something.
 const lossRefused = "on the page, tick"
 
 const (
